@@ -154,7 +154,7 @@ public sealed class SystemdDriverTests : DriverContract
     public async Task A_lease_ends_all_processes_of_a_unit_while_systemd_does_not_answer()
     {
         using var bus = new HangingBus(Path.Combine(Lab.Folder, "bus"));
-        await using var driver = await AnotherAsync(bus);
+        await using var driver = DriverOn(bus);
         var end = DriverLab.BootMs() + 5_000;
         var run = await driver.StartAsync(Lab.Shell("setsid sleep 100 & echo $! > child; wait", leaseEnd: end), CancellationToken.None);
         var child = await Lab.PidWritten("child");
@@ -170,7 +170,7 @@ public sealed class SystemdDriverTests : DriverContract
     public async Task A_unit_whose_start_systemd_does_not_confirm_is_ended_also_while_systemd_does_not_answer()
     {
         using var bus = new HangingBus(Path.Combine(Lab.Folder, "bus"));
-        await using var driver = await AnotherAsync(bus);
+        await using var driver = DriverOn(bus);
         bus.HangAfter("StartTransientUnit");
         await Assert.ThrowsAsync<DriverException>(() => driver.StartAsync(Lab.Shell("echo $$ > main; setsid sleep 100 & echo $! > child; wait"), CancellationToken.None));
         var (main, child) = (await Lab.PidWritten("main"), await Lab.PidWritten("child"));
@@ -179,13 +179,8 @@ public sealed class SystemdDriverTests : DriverContract
         bus.GoOn();
     }
 
-    /// <summary>A guard that asks systemd by this bus.</summary>
-    private async Task<GuardDriver> AnotherAsync(HangingBus bus)
-    {
-        await Lab.EndDaemonAsync();
-        await Units.KillGuardAsync();
-        return new GuardDriver(Lab.Folder, ["/usr/bin/env", $"DBUS_SYSTEM_BUS_ADDRESS=unix:path={bus.Path}", GuardLab.Program]);
-    }
+    /// <summary>Starts the lab's first guard, which asks systemd by this bus.</summary>
+    private GuardDriver DriverOn(HangingBus bus) => new(Lab.Folder, ["/usr/bin/env", $"DBUS_SYSTEM_BUS_ADDRESS=unix:path={bus.Path}", GuardLab.Program]);
 
     [Fact]
     public async Task A_guard_that_comes_back_stops_and_fences_what_it_found()
