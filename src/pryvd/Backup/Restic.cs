@@ -48,6 +48,9 @@ internal sealed class Restic(Repository repository)
     /// <summary>What it reads from its standard input. Unlike arguments, nobody else on the machine sees that.</summary>
     public string Input { get; init; } = "";
 
+    /// <summary>Whether a backup is ended at the first file that cannot be read, before restic keeps it without that file.</summary>
+    public bool EndsAtUnread { get; init; }
+
     /// <param name="arguments">A command of restic, and what belongs to it.</param>
     /// <param name="folder">Where it runs.</param>
     /// <param name="hear">Gets each line of its output.</param>
@@ -89,14 +92,16 @@ internal sealed class Restic(Repository repository)
         over.CancelAfter(Patience);
         var cancel = over.Token;
         using var process = Start([.. repository.Options, .. arguments], folder);
-        var (errors, isReadOnly, patience) = (new StringBuilder(), false, Patience);
+        var (errors, isReadOnly, isUnread, patience) = (new StringBuilder(), false, false, Patience);
         var listening = Task.WhenAll(ReadAsync(process.StandardOutput, hear), ReadAsync(process.StandardError, line =>
         {
             Keep(errors, line);
-            if (ResticWords.IsReadOnly(line))
+
+            // It would try to write for a quarter of an hour.
+            isReadOnly |= ResticWords.IsReadOnly(line);
+            isUnread |= EndsAtUnread && ResticWords.IsUnread(line);
+            if (isReadOnly || isUnread)
             {
-                // It would try that for a quarter of an hour.
-                isReadOnly = true;
                 over.Cancel();
             }
         }));
@@ -121,8 +126,9 @@ internal sealed class Restic(Repository repository)
             await EndAsync(process).ConfigureAwait(false);
             given.ThrowIfCancellationRequested();
             await listening.ConfigureAwait(false);
-            throw isReadOnly ? new ResticException($"{repository.Place} can only be read, so nothing can be saved or deleted there.") { IsReadOnly = true }
-                : new ResticException(ResticWords.Silent(errors.ToString(), repository.Place, patience));
+            return isUnread ? errors.ToString()
+                : isReadOnly ? throw new ResticException($"{repository.Place} can only be read, so nothing can be saved or deleted there.") { IsReadOnly = true }
+                : throw new ResticException(ResticWords.Silent(errors.ToString(), repository.Place, patience));
         }
 
         await listening.ConfigureAwait(false);

@@ -59,6 +59,9 @@ internal static partial class ResticWords
     /// <summary>Whether a line says that nobody can write to the place: not even the lock with which all else begins.</summary>
     public static bool IsReadOnly(string line) => line.Contains("<lock/", StringComparison.Ordinal) && Array.Exists(Refusals, refusal => line.Contains(refusal, StringComparison.OrdinalIgnoreCase));
 
+    /// <summary>Whether a line says that the backup will lack a file. Errors of the scan, which only counts files for the progress, say nothing of that.</summary>
+    public static bool IsUnread(string line) => Message(line, "error") is { } message && message.TryGetProperty("during", out var during) && during.ValueEquals("archival") && !IsVanished(line);
+
     public static bool IsLocked(string errors) => errors.Contains(Locked, StringComparison.Ordinal);
 
     /// <summary>Whether the place answers and has no backups.</summary>

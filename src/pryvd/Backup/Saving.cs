@@ -28,27 +28,50 @@ internal sealed class Saving(Repository repository, Action<string> say)
     /// <exception cref="ResticException">Nothing was kept.</exception>
     public async Task<SavedResult> RunAsync(BackupOrder order, string folder, string? before, CancellationToken cancel)
     {
-        var restic = new Restic(repository) { Say = say, Input = string.Concat(order.Paths.Select(path => path + '\0')) };
         var host = SavedCopy.HostOf(order.Subject, repository.Environment[Repository.KeyVariable]);
-        var tags = order.Tags.Append(SavedCopy.SizeTagOf(order.Paths.Sum(path => WholeFolder.Size(Path.Combine(folder, path)))));
-        string[] time = ["--time", Restic.Time(Now())];
-        var unread = await restic.RunAsync(["backup", "--json", "--host", host, "--tag", string.Join(',', tags), .. time, .. await SinceAsync(before, cancel).ConfigureAwait(false), "--files-from-raw", "-"], folder, Hear, cancel).ConfigureAwait(false);
-        var summary = _summary ?? throw new ResticException("restic ended without a word on what it saved; look at the place with 'pryvd backup list'.");
-        var copy = summary.GetProperty("snapshot_id").GetString()!;
-        if (unread.Length > 0)
+        var tags = string.Join(',', order.Tags.Append(SavedCopy.SizeTagOf(order.Paths.Sum(path => WholeFolder.Size(Path.Combine(folder, path))))));
+        var (time, since) = (Restic.Time(Now()), await SinceAsync(before, cancel).ConfigureAwait(false));
+        if (await SaveAsync(host, since, isWhole: true).ConfigureAwait(false) is { Length: > 0 } unread)
         {
             // A copy that lacks files must never be taken for a good one, nor take its place. It may be all that a bad disk still gives.
-            string[] apart = ["backup", "--json", "--host", SavedCopy.Incomplete + host, "--parent", copy, "--tag", string.Join(',', tags), .. time, "--files-from-raw", "-"];
-            await restic.RunAsync(apart, folder, Hear, cancel).ConfigureAwait(false);
-            await ForgetAsync(copy, cancel).ConfigureAwait(false);
-            throw new ResticException($"Some files could not be read. Backup {_summary!.Value.GetProperty("snapshot_id").GetString()![..8]} has all others and is marked as incomplete: {ResticWords.Last(unread)}");
+            var last = await ForgetBegunAsync(order, time).ConfigureAwait(false);
+            say("some files cannot be read; all others are saved now");
+            var all = await SaveAsync(SavedCopy.Incomplete + host, since.Length == 0 && last is not null ? ["--parent", last.Id] : since, isWhole: false).ConfigureAwait(false);
+            throw new ResticException($"Some files could not be read. Backup {Result().Copy[..8]} has all others and is marked as incomplete: {ResticWords.Last(all.Length > 0 ? all : unread)}");
         }
 
-        return new SavedResult(copy, $"{Quantities.Show((long)summary.Number("total_bytes_processed"))}, {Quantities.Show((long)summary.Number("data_added"))} of it new, as backup {copy[..8]}");
+        return Result();
+
+        Task<string> SaveAsync(string name, string[] parent, bool isWhole) =>
+            new Restic(repository) { Say = say, Input = string.Concat(order.Paths.Select(path => path + '\0')), EndsAtUnread = isWhole }
+                .RunAsync(["backup", "--json", "--host", name, "--tag", tags, "--time", time, .. parent, "--files-from-raw", "-"], folder, Hear, cancel);
     }
 
     /// <summary>Its data stays for the next backup.</summary>
     public Task ForgetAsync(string copy, CancellationToken cancel) => new Restic(repository).AskAsync(["forget", copy], cancel);
+
+    /// <summary>Restic may have kept the backup in the moment before it was ended. So nobody can cancel this.</summary>
+    /// <param name="order">What was to be saved.</param>
+    /// <param name="time">Which the backup was given.</param>
+    /// <returns>The newest whole backup of the same subject; null for none.</returns>
+    private async Task<SavedCopy?> ForgetBegunAsync(BackupOrder order, string time)
+    {
+        var copies = (await new Copies(repository).ListAsync(CancellationToken.None).ConfigureAwait(false))
+            .Where(copy => copy.Subject == order.Subject && order.Tags.Contains(SavedCopy.TagOf(copy.Cluster)) && !copy.IsIncomplete).ToLookup(copy => Restic.Time(copy.Time) == time);
+        foreach (var begun in copies[true])
+        {
+            await ForgetAsync(begun.Id, CancellationToken.None).ConfigureAwait(false);
+        }
+
+        return copies[false].FirstOrDefault();
+    }
+
+    private SavedResult Result()
+    {
+        var summary = _summary ?? throw new ResticException("restic ended without a word on what it saved; look at the place with 'pryvd backup list'.");
+        var copy = summary.GetProperty("snapshot_id").GetString()!;
+        return new SavedResult(copy, $"{Quantities.Show((long)summary.Number("total_bytes_processed"))}, {Quantities.Show((long)summary.Number("data_added"))} of it new, as backup {copy[..8]}");
+    }
 
     /// <summary>The backup before may be deleted by now, and then all is read again.</summary>
     private async Task<string[]> SinceAsync(string? before, CancellationToken cancel) => before is null ? []

@@ -228,6 +228,34 @@ public sealed class CopiesTests : IDisposable
         Assert.Equal([("core/2", false), ("core/1", false), ("core/1", true)], (await new Copies(Open()).ListAsync(default)).Select(copy => (copy.Subject, copy.IsIncomplete)));
     }
 
+    /// <summary>People cancel a backup that hangs on a bad disk, and such machines die.</summary>
+    [ResticFact]
+    public async Task A_backup_that_lacks_a_file_never_looks_whole_also_when_it_is_ended_before_it_is_kept_apart()
+    {
+        await PrepareAsync();
+        await ShellAsync("echo one >one");
+        var good = await SaveAsync("core/1");
+        var order = new BackupOrder { Action = BackupOrder.Save, Subject = "core/1", Tags = SavedCopy.TagsOf(Cluster, "n1", 7), Paths = [".", "/proc/1/mem"] };
+        using var cancel = new CancellationTokenSource();
+        var saving = new Saving(Open(), line => cancel.CancelAfter(line.Contains("cannot be read", StringComparison.Ordinal) ? 0 : Timeout.Infinite));
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => saving.RunAsync(order, Home, null, cancel.Token));
+
+        Assert.Equal(good, Assert.Single(await new Copies(Open()).ListAsync(default), copy => !copy.IsIncomplete));
+    }
+
+    [ResticFact]
+    public async Task Restic_keeps_nothing_when_it_is_ended_at_a_file_that_it_cannot_read()
+    {
+        await PrepareAsync();
+        await ShellAsync("truncate -s 20G large");
+
+        var unread = await new Restic(Open()) { EndsAtUnread = true }.RunAsync(["backup", "--json", "--tag", SavedCopy.TagOf(Cluster), "/proc/1/mem", Home], "/", _ => { }, default);
+
+        Assert.Contains("/proc/1/mem", unread, StringComparison.Ordinal);
+        Assert.Empty(await new Copies(Open()).ListAsync(default));
+    }
+
     /// <summary>The policy goes by the times of backups, so a wrong clock would let it delete the newest one.</summary>
     [ResticFact]
     public async Task A_backup_has_the_cluster_s_time_whatever_the_clock_of_its_machine_says()
