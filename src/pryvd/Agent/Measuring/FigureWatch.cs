@@ -24,6 +24,7 @@ internal sealed class FigureWatch(ClusterSession session, Func<CancellationToken
     private readonly string _path = Path.Combine(dataDir, "figures");
     private readonly string _node = $"{FigureBook.Node}{session.NodeName}";
     private readonly Rates _rates = new();
+    private readonly Rates _requests = new();
     private readonly MachineMeter _machine = new(new ProcFile(), dataDir);
     private readonly InstanceMeter _instances = new(new ProcFile());
     private string _trouble = "";
@@ -91,11 +92,15 @@ internal sealed class FigureWatch(ClusterSession session, Func<CancellationToken
         bool IsProcess(InstanceId instance) => assigned.Find(instance.Whole) is not { } order || (PartOrders.Of(order).FirstOrDefault(part => part.Instance == instance)?.Spec.Driver ?? Driver.Process) == Driver.Process;
     }
 
-    private IEnumerable<Measured> Requests() => traffic.Read().Where(item => item.Host.Length > 0).GroupBy(item => $"{FigureBook.Host}{item.Host}").SelectMany(host => new Measured[]
+    private IEnumerable<Measured> Requests()
     {
-        new(host.Key, Measuring.Measure.Requests, _rates.Of(host.Key, Measuring.Measure.Requests, host.Sum(item => item.Requests))),
-        new(host.Key, Measuring.Measure.Errors, _rates.Of(host.Key, Measuring.Measure.Errors, host.Sum(item => item.Errors))),
-    });
+        _requests.Begin();
+        return traffic.Read().Where(item => item.Host.Length > 0).GroupBy(item => $"{FigureBook.Host}{item.Host}").SelectMany(host => new Measured[]
+        {
+            new(host.Key, Measuring.Measure.Requests, _requests.OfCount(host.Key, Measuring.Measure.Requests, host.Sum(item => item.Requests))),
+            new(host.Key, Measuring.Measure.Errors, _requests.OfCount(host.Key, Measuring.Measure.Errors, host.Sum(item => item.Errors))),
+        });
+    }
 
     private IEnumerable<Measured> Times() => traffic.Times().SelectMany(host => new Measured[]
     {

@@ -19,6 +19,18 @@ public sealed class MeterTests
     }
 
     [Fact]
+    public void The_first_requests_of_a_host_name_count_unless_they_came_before_the_first_look()
+    {
+        var (rates, began) = (new Rates(), Stopwatch.GetTimestamp());
+        rates.Begin();
+        Assert.Equal(double.NaN, rates.OfCount("host/old", Measure.Requests, 1_000));
+
+        rates.Begin();
+        Assert.Equal(0, rates.OfCount("host/old", Measure.Requests, 1_000));
+        Assert.InRange(rates.OfCount("host/new", Measure.Requests, 50) * Stopwatch.GetElapsedTime(began).TotalSeconds, 50, double.MaxValue);
+    }
+
+    [Fact]
     public void Devices_are_summed_up()
     {
         var devices = "Inter-|   Receive  |  Transmit\n face |bytes packets|bytes packets\n    lo:  900 9 0 0 0 0 0 0 900 9 0 0 0 0 0 0\n  eth0: 1000 1 0 0 0 0 0 0  234 1 0 0 0 0 0 0\n"u8;
