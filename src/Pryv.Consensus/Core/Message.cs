@@ -1,3 +1,5 @@
+using Pryv.Consensus.Membership;
+
 namespace Pryv.Consensus.Core;
 
 /// <summary>A message between members. <paramref name="Term"/> is the sender's, except in a pre-vote: there it is the term that the sender would campaign in.</summary>
@@ -46,3 +48,10 @@ public abstract record Message(MemberId From, MemberId To, Term Term)
     /// <summary>The receiver has everything before <paramref name="Offset"/> of the snapshot at <paramref name="Index"/>.</summary>
     public sealed record SnapshotReply(MemberId From, MemberId To, Term Term, LogIndex Index, long Offset) : Message(From, To, Term);
 }
+
+/// <summary>What a snapshot stands for.</summary>
+/// <param name="Position">The last entry that it contains.</param>
+/// <param name="Configuration">The configuration in force there.</param>
+/// <param name="Size">Its length in bytes.</param>
+/// <param name="Id">Tells two snapshots of one position apart, so that pieces of different files are never joined.</param>
+public sealed record SnapshotMeta(LogPosition Position, Configuration Configuration, long Size, long Id);

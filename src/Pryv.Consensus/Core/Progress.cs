@@ -117,3 +117,24 @@ internal sealed class Progress(LogIndex next, Inflight inflight)
         Next = Match.Next();
     }
 }
+
+/// <summary>What a leader knows of a member, for status and autopilot.</summary>
+/// <param name="Id">The member.</param>
+/// <param name="Match">The last index known to be on its disk.</param>
+/// <param name="State">How the leader sends to it.</param>
+/// <param name="SilentTicks">Ticks since it was last heard of; 0 for the leader itself.</param>
+/// <param name="EverHeard">Whether it answered at all in this leader's term.</param>
+public sealed record MemberProgress(MemberId Id, LogIndex Match, ReplicationState State, int SilentTicks, bool EverHeard);
+
+/// <summary>How the leader sends to one follower.</summary>
+public enum ReplicationState
+{
+    /// <summary>Where the logs match is not known: one message, then wait for its answer or a heartbeat's.</summary>
+    Probe,
+
+    /// <summary>The logs match: messages are sent ahead of their answers.</summary>
+    Replicate,
+
+    /// <summary>The follower needs what the log no longer holds: nothing but a snapshot helps.</summary>
+    Snapshot,
+}

@@ -26,3 +26,6 @@ public sealed record Ready(
     /// <summary>Whether anything must be on disk before <see cref="MessagesAfterPersist"/> may go.</summary>
     public bool MustPersist => HardState is not null || Entries.Count > 0;
 }
+
+/// <summary>The answer to a read: linearizable once everything up to <paramref name="Index"/> is applied; null when leadership could not be confirmed.</summary>
+public readonly record struct ReadOutcome(long Id, LogIndex? Index);

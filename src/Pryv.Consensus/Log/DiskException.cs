@@ -16,3 +16,6 @@ public class DiskException : Exception
     /// <summary>There was no room for what was to be written.</summary>
     public bool IsFull { get; init; }
 }
+
+/// <summary>The disk has no room for another file. Nothing was written, so the same may be tried again when there is room.</summary>
+public sealed class NoRoomException(string message) : DiskException(message);

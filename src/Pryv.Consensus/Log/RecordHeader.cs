@@ -73,3 +73,12 @@ internal readonly record struct RecordHeader(
     private static uint Checksum(ReadOnlySpan<byte> bytes, uint salt, int offset) =>
         Crc32C.Add(Crc32C.Add(salt, (ulong)offset), bytes[4..Size]);
 }
+
+/// <summary>What a record of the log file holds. Zero is none of them, so that allocated space never looks like a record.</summary>
+internal enum RecordType : byte
+{
+    HardState = 1,
+    Noop = 2,
+    Command = 3,
+    Configuration = 4,
+}

@@ -49,3 +49,12 @@ public readonly record struct MajorityQuorum(ImmutableArray<MemberId> Voters)
         return Voters.Length - rejected < needed ? VoteResult.Lost : VoteResult.Pending;
     }
 }
+
+/// <summary>What the votes so far say.</summary>
+public enum VoteResult
+{
+    /// <summary>Neither a majority for nor one against can be told yet.</summary>
+    Pending,
+    Lost,
+    Won,
+}

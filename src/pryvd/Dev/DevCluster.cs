@@ -135,3 +135,6 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
         }
     }
 }
+
+/// <summary>The development cluster does not come up; the message says which node and why.</summary>
+public sealed class DevException(string message) : Exception(message);

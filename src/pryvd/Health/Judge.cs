@@ -106,3 +106,14 @@ public sealed record StateVerdict(Node Node, NodeState To, string Cause);
 /// <summary>All verdicts at a moment.</summary>
 /// <param name="Paused">Why no node is called silent now; null when verdicts are not paused.</param>
 public sealed record Judgement(IReadOnlyList<StateVerdict> Verdicts, string? Paused);
+
+/// <summary>How the leader judges a node's silence.</summary>
+public enum Liveness
+{
+    Alive,
+
+    /// <summary>Known to this leader only; nothing is recorded.</summary>
+    Suspect,
+    Unreachable,
+    Dead,
+}

@@ -68,3 +68,13 @@ public sealed record LeaseBook
     public LeaseBook Prune(TimeSpan freshAsOf) =>
         this with { Leases = Leases.RemoveRange(Leases.Where(item => item.Value.Until <= freshAsOf).Select(item => item.Key)) };
 }
+
+/// <summary>A lease in the leader's book.</summary>
+/// <param name="Run">The run of the daemon to which it was last granted.</param>
+/// <param name="Sequence">The report for which it was last granted.</param>
+/// <param name="Until">When the leader considers it ended, on its own clock.</param>
+public sealed record Lease(long Generation, string Run, long Sequence, TimeSpan Until);
+
+/// <summary>A node holds a leased instance, or asks to start it.</summary>
+/// <param name="Held">How long the instance can still run by earlier grants, from when the report was sent; null when the node cannot tell.</param>
+public sealed record Claim(InstanceId Instance, long Generation, TimeSpan? Held = null);

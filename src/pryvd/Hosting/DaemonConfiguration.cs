@@ -72,3 +72,14 @@ public static class DaemonConfiguration
     private static string Resolve(SettingKey key, string value) =>
         key.Shape == SettingShape.Path && value.Length > 0 ? Path.GetFullPath(value) : value;
 }
+
+/// <summary>Either options or all the problems that were found, never both.</summary>
+public sealed record ConfigResult(DaemonOptions? Options, IReadOnlyList<ConfigProblem> Problems);
+
+/// <summary>Something in the configuration that cannot be used.</summary>
+/// <param name="Where">File, line and column, or the flag, or the variable.</param>
+/// <param name="Message">What is wrong and what would be right.</param>
+public sealed record ConfigProblem(string Where, string Message)
+{
+    public override string ToString() => $"{Where}: {Message}";
+}

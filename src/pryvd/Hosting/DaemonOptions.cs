@@ -85,3 +85,12 @@ public sealed record DaemonOptions
     /// <summary>So much of the disk artifacts may take.</summary>
     public int ArtifactSpaceMb { get; init; } = 10_240;
 }
+
+/// <summary>The form of the log on the console.</summary>
+public enum LogFormat
+{
+    /// <summary>Text on a terminal, JSON otherwise.</summary>
+    Auto,
+    Text,
+    Json,
+}

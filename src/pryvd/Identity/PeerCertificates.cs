@@ -81,3 +81,33 @@ public sealed class PeerCertificates(X509Certificate2 authority, Func<string, bo
     private static PeerCheck Refuse(PeerVerdict verdict, X509Certificate2 certificate, CertifiedName? name, string finding) =>
         new(verdict, name, CertificateProfile.SerialOf(certificate), $"The peer's certificate {CertificateProfile.SerialOf(certificate)} {finding}.");
 }
+
+/// <summary>The result of looking at a peer's certificate.</summary>
+/// <param name="Name">Whom it names; null when it was not trusted far enough to say.</param>
+/// <param name="Serial">Serial number in lower-case hexadecimal, for the log and for revoking.</param>
+/// <param name="Reason">One sentence for the log: what was found, and what to do.</param>
+public sealed record PeerCheck(PeerVerdict Verdict, CertifiedName? Name, string? Serial, string Reason)
+{
+    /// <summary>May call everything that members may.</summary>
+    public bool IsMember => Verdict == PeerVerdict.Accepted;
+}
+
+/// <summary>What a peer's certificate is good for, or why for nothing.</summary>
+public enum PeerVerdict
+{
+    /// <summary>A member's: of this cluster, not revoked.</summary>
+    Accepted,
+
+    /// <summary>Past its end where it is shown to a joiner, who cannot know whether it was revoked.</summary>
+    Expired,
+
+    /// <summary>The peer showed none; a joiner has none.</summary>
+    Missing,
+
+    UntrustedAuthority,
+    WrongUse,
+    Nameless,
+    WrongCluster,
+    WrongNode,
+    Revoked,
+}

@@ -105,3 +105,26 @@ public sealed record OldDisk(long Ms, long SinceMs, LogIndex Since)
     /// <summary>Whether the disk may be from before something that happened then.</summary>
     public bool MayLack(long momentMs) => momentMs > Ms - SlackMs;
 }
+
+/// <summary>What a node is meant to be in Raft; <see cref="Auto"/> leaves it to the leader.</summary>
+public enum NodeRole
+{
+    Auto,
+    Voter,
+    Observer,
+    Witness,
+}
+
+/// <summary>Where a node stands in its life (M6); which steps are valid is in <see cref="NodeLifecycle"/>.</summary>
+public enum NodeState
+{
+    Discovered,
+    Commissioning,
+    Ready,
+    Draining,
+    Maintenance,
+    Unreachable,
+    Dead,
+    Decommissioning,
+    Decommissioned,
+}

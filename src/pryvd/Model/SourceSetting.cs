@@ -31,3 +31,12 @@ public sealed record SourceSetting
     /// <summary>Whether a variable of this key is a source.</summary>
     public static bool IsKey(string key) => key.StartsWith(Prefix, StringComparison.Ordinal) && Names.IsName(key[Prefix.Length..]);
 }
+
+/// <summary>How a source of machines is asked.</summary>
+public enum SourceKind
+{
+    File,
+    Http,
+    Dns,
+    Command,
+}

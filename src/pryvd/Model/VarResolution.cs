@@ -36,3 +36,6 @@ public static class VarResolution
             .Concat(vars.InScope(VarScope.OfGroup(group)))
             .Concat(vars.InScope(VarScope.Cluster));
 }
+
+/// <summary>What wins for one key, and what it hides, strongest first.</summary>
+public sealed record ResolvedVar(ExtraVar Winner, IReadOnlyList<ExtraVar> Hidden);

@@ -45,3 +45,6 @@ public sealed class ForwardLinks(PeerChannels channels) : IDisposable
         }
     }
 }
+
+/// <summary>A node and where its peer port is.</summary>
+public sealed record PeerAt(string Node, string Address);

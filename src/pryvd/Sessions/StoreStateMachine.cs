@@ -4,7 +4,9 @@ using Pryv.Consensus;
 using Pryv.Consensus.Core;
 using Pryv.Consensus.Runner;
 using Pryv.Consensus.Wire;
+using Pryvd.Commands;
 using Pryvd.Hosting;
+using Pryvd.Model;
 using Pryvd.Sessions.Pulling;
 using Pryvd.Store;
 
@@ -171,5 +173,14 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
         _incoming?.Dispose();
         _incoming = null;
         File.Delete(IncomingPath);
+    }
+}
+
+/// <summary>The log or a snapshot holds what only a newer version understands: this node stops applying, and everything stays as it is.</summary>
+internal sealed class NewerCommandException(string message) : Exception(message)
+{
+    public NewerCommandException(NewerCommand newer, ClusterState state)
+        : this($"This node {newer.Told(state)}")
+    {
     }
 }

@@ -127,3 +127,8 @@ internal sealed class AccessLog(string path, LogPlace place) : IDisposable
         Place = Place with { Offset = 0 };
     }
 }
+
+/// <summary>How far a log was read.</summary>
+/// <param name="Inode">Which file; 0 for none yet.</param>
+/// <param name="Offset">In bytes.</param>
+internal readonly record struct LogPlace(ulong Inode, long Offset);

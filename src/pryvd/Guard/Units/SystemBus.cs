@@ -140,3 +140,6 @@ internal sealed record BusRefusal(string Name, string Message)
 {
     public bool IsUnitThere => Name == "org.freedesktop.systemd1.UnitExists";
 }
+
+/// <summary>systemd did not answer. It may have done what was asked, or may still do it.</summary>
+internal sealed class SilenceException(string message) : GuardException(message);

@@ -18,3 +18,15 @@ public sealed record DeletedComponent(string Name, long Version, LogIndex Delete
 
     public LeftData LeftData => EmptyFrom >= Deleted.Value ? LeftData.Purged : EndsMs > 0 ? LeftData.Expires : LeftData.Stays;
 }
+
+/// <summary>What becomes of the data of a deleted component, and of its versions.</summary>
+public enum LeftData
+{
+    /// <summary>It stays until somebody deletes it. So it was until 0.3, and nobody who was not told otherwise loses anything.</summary>
+    Stays,
+
+    /// <summary>It stays for a time, within which the component can be brought back.</summary>
+    Expires,
+
+    Purged,
+}

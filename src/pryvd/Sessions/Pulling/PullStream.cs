@@ -133,3 +133,13 @@ internal sealed class PullStream(ObserverSession session, TreeNode upstream, boo
 
     private RpcException Failed(string why) => new(new Status(StatusCode.Unavailable, $"The upstream {upstream.Address} was left: {why}."));
 }
+
+/// <summary>The upstream of now and what it said last.</summary>
+/// <param name="Node">Whom this node pulls from.</param>
+/// <param name="IsPlanned">Whether it is one of the plan's; while it is not, nobody may pull from here.</param>
+/// <param name="Said">How it stood.</param>
+/// <param name="HeardAt">When it said so, by the monotonic clock.</param>
+public sealed record UpstreamStanding(TreeNode Node, bool IsPlanned, Standing Said, long HeardAt);
+
+/// <summary>What an upstream has is not what follows here: the two are not of one history, which Raft proves impossible within an epoch.</summary>
+internal sealed class PullDivergedException(string message) : Exception(message);
