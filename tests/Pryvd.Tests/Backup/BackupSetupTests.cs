@@ -84,12 +84,23 @@ public sealed class BackupSetupTests : IAsyncLifetime
         Assert.Equal("", (await CliRun.Of(_daemon, "backup", "setup", _folder.In("place"))).Error.ToString());
     }
 
+    /// <summary>A setting that was changed and taken back would make 'status' say that there is no backup yet.</summary>
+    [ResticFact]
+    public async Task The_cluster_never_hears_of_a_folder_that_cannot_be_made()
+    {
+        var run = await CliRun.Of(_daemon, "backup", "setup", "/proc/no/place/");
+
+        Assert.Equal(1, run.ExitCode);
+        Assert.Contains("no folder can be made in /proc:", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Empty(_daemon.Of<SetVarsRequest>());
+    }
+
     /// <summary>The cluster goes on with the place that it had.</summary>
     [ResticFact]
     public async Task A_place_that_cannot_be_made_leaves_the_settings_as_they_were()
     {
         _daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { Known(BackupSettings.ToKey, "/former"), Known(BackupSettings.PasswordKey, "old") } });
-        var run = await CliRun.Of(_daemon, "backup", "setup", "/proc/no-place", "--keep", "last=3");
+        var run = await CliRun.Of(_daemon, "backup", "setup", "local:/proc/no-place", "--keep", "last=3");
 
         Assert.Equal(1, run.ExitCode);
         var sets = _daemon.Of<SetVarsRequest>();

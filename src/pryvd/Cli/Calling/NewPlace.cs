@@ -20,6 +20,11 @@ internal sealed class NewPlace(Call call, IReadOnlyDictionary<string, string> kn
     {
         var copies = BackupPlace.CopiesAt(call, place);
         var isNew = !await copies.IsThereAsync(call.Stop);
+        if (isNew && place.Environment[Repository.PlaceVariable] is ['/', ..] folder)
+        {
+            RequireWritable(folder);
+        }
+
         await VarSet.Send(call, new SetVarsRequest { Scope = ScopeText.Default, Vars = { settings } });
         if (isNew)
         {
@@ -27,6 +32,27 @@ internal sealed class NewPlace(Call call, IReadOnlyDictionary<string, string> kn
         }
 
         return isNew;
+    }
+
+    /// <summary>Tried before the cluster hears of the folder, because backups count from when their place was set last.</summary>
+    private static void RequireWritable(string folder)
+    {
+        var there = folder;
+        while (!Path.Exists(there))
+        {
+            there = Path.GetDirectoryName(there)!;
+        }
+
+        try
+        {
+            Directory.CreateDirectory(Path.Combine(there, $".pryvd-{Guid.NewGuid():N}")).Delete();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw CliException.Failed(
+                $"Backups cannot go to {folder}, because no folder can be made in {there}: {failure.Message.TrimEnd('.')}. Nothing was changed.",
+                "check the name, and that its disk is mounted and can be written to by you");
+        }
     }
 
     private async Task MakeAsync(Copies copies, Repository place, IReadOnlyList<VarAssignment> settings)
