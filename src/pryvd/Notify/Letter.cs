@@ -29,7 +29,7 @@ internal sealed record Letter(string Cluster, IReadOnlyList<Notice> Begun, IRead
     /// <summary>Nothing needs a look any more.</summary>
     public bool IsAllWell => Given is null && Begun.Count + Staying == 0;
 
-    public string Title => Given?.Title ?? $"[{Cluster}] {Clip.To(Summary, MostOfTitle)}";
+    public string Title => Given?.Title ?? $"[{Cluster}] {Short(Summary)}";
 
     public string Text => Given?.Text ?? string.Join('\n', [
         .. Part("NOT SERVING", [.. Begun.Where(notice => notice.IsOutage).Select(notice => (notice.Topic, notice.Text))]),
@@ -45,6 +45,15 @@ internal sealed record Letter(string Cluster, IReadOnlyList<Notice> Begun, IRead
         1 => Begun[0].Text,
         _ => $"{Begun.Count} things need a look{(Begun.Count(notice => notice.IsOutage) is > 0 and var outages ? $", {outages} of them {(outages == 1 ? "does" : "do")} not serve" : "")}",
     };
+
+    /// <summary>Whole sentences, or else whole words: nobody shall copy half a command from a title.</summary>
+    private static string Short(string text)
+    {
+        var fitting = Clip.To(text, MostOfTitle);
+        return fitting.Length == text.Length ? text
+            : fitting.LastIndexOf(". ", StringComparison.Ordinal) is > 0 and var sentence ? fitting[..(sentence + 1)]
+            : $"{(fitting.LastIndexOf(' ') is > 0 and var word ? fitting[..word] : fitting)} ...";
+    }
 
     /// <summary>Where there are too many, those of one component are one line, so that nothing else hides behind them.</summary>
     private static IEnumerable<string> Part(string title, IReadOnlyList<(string Topic, string Text)> matters)

@@ -33,6 +33,19 @@ public sealed class TellingTests
         Assert.Empty(night.Recorded.Open);
     }
 
+    [Theory]
+    [InlineData("The last run of nightly/0 failed: it ended by itself with exit code 3. 'pryvd logs nightly/0' shows its output, 'pryvd component trigger nightly' runs it now.",
+        "[prod] The last run of nightly/0 failed: it ended by itself with exit code 3.")]
+    [InlineData("The last backup of nightly/0 failed: restic, which keeps the backups, is not installed on n1.example, and so it has to be installed there first",
+        "[prod] The last backup of nightly/0 failed: restic, which keeps the backups, is not installed on n1.example, and so it has to ...")]
+    public void A_title_ends_with_a_sentence_or_else_a_word_and_the_text_has_all(string text, string title)
+    {
+        var letter = new Letter("prod", [new Notice(NoticeKind.Run, "instance/nightly/0", text)], [], 0);
+
+        Assert.Equal(title, letter.Title);
+        Assert.Contains(text, letter.Text, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_silence_holds_back_what_was_to_be_told_already_and_ends_as_well()
     {
