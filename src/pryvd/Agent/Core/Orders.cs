@@ -25,17 +25,13 @@ public sealed record Orders(
     public static Orders Of(ClusterState state, NodeId self, Epoch epoch, LogIndex applied)
     {
         var mine = state.Running.Assignments.On(self).SelectMany(ProgramsOf).ToImmutableSortedDictionary(a => a.Instance, a => a);
-        var recorded = mine.Values.Where(a => !a.IsRelease).Select(a => (a.Instance, Status: state.Running.StatusOf(a.Whole ?? a))).Where(item => item.Status is not null).ToImmutableSortedDictionary(item => item.Instance, item => OfPart(item.Status!, mine[item.Instance]));
+        var recorded = mine.Values.Where(a => !a.IsRelease).Select(a => (a.Instance, Status: state.Running.StatusOf(a.Whole ?? a))).Where(item => item.Status is not null).ToImmutableSortedDictionary(item => item.Instance, item => WholeFacts.OfPart(item.Status!, mine[item.Instance]));
         var longest = HealthTiming.WaitFor(HealthTiming.Of(state).LongestLease + TimeSpan.FromMilliseconds(state.Running.Graces.GetValueOrDefault(self)));
         return new Orders(epoch, applied, state.Nodes.Find(self) is { IsGone: false }, mine, recorded, (long)longest.TotalMilliseconds);
     }
 
     /// <summary>All that its node runs for an instance.</summary>
     public static IEnumerable<Assignment> ProgramsOf(Assignment order) => ReleaseOrder.Of(order) is { } release ? PartOrders.Of(order).Append(release) : PartOrders.Of(order);
-
-    /// <summary>What is recorded of an instance, as it holds for one of its parts: that may run since an earlier version.</summary>
-    public static InstanceStatus OfPart(InstanceStatus status, Assignment order) =>
-        order.Whole is { } whole && whole.RunVersion != order.RunVersion && status.SpecVersion == whole.RunVersion ? status with { SpecVersion = order.RunVersion, Whole = status } : status;
 
     /// <summary>Of a node that was taken out of the cluster: nothing runs there any more, whatever its own copy of the state says.</summary>
     public static Orders OfRemoved(Epoch epoch, LogIndex applied) => None with { Epoch = epoch, Applied = applied, Known = true };

@@ -5,6 +5,12 @@ namespace Pryvd.Agent.Core;
 /// <summary>What the cluster hears of instances with parts: one status, one lease and one position for all of them.</summary>
 internal static class WholeFacts
 {
+    /// <summary>How the detail of a part begins that has not started because of something else.</summary>
+    private const string Waits = "waits ";
+
+    /// <summary>Between the details of two parts. A detail may have it, too.</summary>
+    private const string Between = "; ";
+
     /// <summary>From what says least about an instance to what people must know first.</summary>
     private static readonly InstanceState[] _weights =
     [
@@ -35,6 +41,38 @@ internal static class WholeFacts
         {
             yield return last;
         }
+    }
+
+    /// <summary>
+    /// What is recorded of an instance, as it holds for one of its parts. The part may run since an earlier version. It has only its own share of the detail, and has
+    /// not given up because another one has.
+    /// </summary>
+    public static InstanceStatus OfPart(InstanceStatus status, Assignment order)
+    {
+        if (order.Whole is not { } whole)
+        {
+            return status;
+        }
+
+        var detail = status.State == InstanceState.Healthy || status.Note == StatusNote.Done ? status.Detail : DetailOf(order, status.Detail);
+        return status with
+        {
+            State = status.State == InstanceState.GaveUp && (detail.Length == 0 || detail.StartsWith(Waits, StringComparison.Ordinal)) ? InstanceState.Starting : status.State,
+            Detail = detail,
+            SpecVersion = status.SpecVersion == whole.RunVersion ? order.RunVersion : status.SpecVersion,
+            Whole = status,
+        };
+    }
+
+    /// <summary>Takes back what <see cref="Words"/> gave for one part; empty where that had no detail.</summary>
+    private static string DetailOf(Assignment part, string all)
+    {
+        var own = $"{part.Instance.Part}: ";
+        var rest = all.Split(Between).SkipWhile(words => !words.StartsWith(own, StringComparison.Ordinal)).ToList();
+        return rest.Count == 0 ? "" : string.Join(Between, rest.TakeWhile((words, at) => at == 0 || !BeginsPart(words)))[own.Length..];
+
+        bool BeginsPart(string words) => PartOrders.Of(part.Whole!).Any(other =>
+            words.StartsWith($"{other.Instance.Part}: ", StringComparison.Ordinal) || words.StartsWith($"{other.Instance.Part} is ", StringComparison.Ordinal));
     }
 
     /// <summary>Null for an instance that has left.</summary>
@@ -87,7 +125,7 @@ internal static class WholeFacts
             Detail = isDone ? StatusNote.Done.Sentence()
                 : worst.State == InstanceState.Healthy
                 ? running.Select(part => part.Status!.Detail).FirstOrDefault(detail => detail.Length > 0) ?? ""
-                : Model.Clip.To(string.Join("; ", running.Where(part => part.Status!.State != InstanceState.Healthy).Select(Words)), LocalStatus.MaxDetail),
+                : Model.Clip.To(string.Join(Between, running.Where(part => part.Status!.State != InstanceState.Healthy).Select(Words)), LocalStatus.MaxDetail),
         };
     }
 

@@ -120,6 +120,30 @@ public sealed class PartsTests
         Assert.Equal(InstanceState.Healthy, Recorded(world).State);
     }
 
+    /// <summary>The cluster has one status for all parts, from which each takes what its daemon has not seen.</summary>
+    [Fact]
+    public void One_that_waits_for_another_that_gave_up_has_not_given_up_and_the_status_names_each_once()
+    {
+        var once = new ComponentSpec { Name = "migration", Count = 1, Command = ["/bin/once"], Checks = [RunOnce.Check], Restart = RestartPolicy.Default with { Retries = 0 } };
+        var seed = once with { Name = "seed", After = new Dictionary<string, PartStage> { ["migration"] = PartStage.Done } };
+        var world = new World();
+        world.Order(Core0, (_, index) => Make.Assignment(Core0, index, App() with { Parts = [once, seed, App().Parts[1]] }));
+        world.Live(5_000);
+        world.Crash(world.Run(Part("migration"))!, 4);
+        world.Live(5_000);
+        var said = (InstanceState.GaveUp, "migration: it ended by itself with exit code 4; seed: waits until migration is done");
+        Assert.Equal(said, Recorded(world));
+
+        world.Crash(world.Run(Part("db"))!, 1);
+        world.Live(20_000);
+        Assert.Equal(said, Recorded(world));
+
+        world.RestartDaemon();
+        world.Live(20_000);
+        Assert.Equal(said, Recorded(world));
+        Assert.Single(world.Starts, start => start.Instance.Part != "db");
+    }
+
     [Fact]
     public void One_that_somebody_wants_to_restart_does_so_alone_and_once()
     {
@@ -320,7 +344,7 @@ public sealed class PartsTests
     }
 
     private static (InstanceState State, string Detail) Recorded(World world) =>
-        world.State().Recorded.Values.Select(status => (status.State, status.Detail)).First();
+        world.State().Recorded.Values.Select(status => status.Whole ?? status).Select(status => (status.State, status.Detail)).First();
 
     private static World Running(bool leased = false)
     {

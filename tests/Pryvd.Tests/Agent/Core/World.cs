@@ -159,7 +159,7 @@ internal sealed partial class World
         new LogIndex(Applied),
         true,
         _orders.Values.SelectMany(Pryvd.Agent.Core.Orders.ProgramsOf).ToImmutableSortedDictionary(a => a.Instance, a => a),
-        _orders.Values.SelectMany(PartOrders.Of).Where(a => _recorded.TryGetValue(a.Instance.Whole, out var status) && status.Generation == a.Generation).ToImmutableSortedDictionary(a => a.Instance, a => Pryvd.Agent.Core.Orders.OfPart(_recorded[a.Instance.Whole], a)),
+        _orders.Values.SelectMany(PartOrders.Of).Where(a => _recorded.TryGetValue(a.Instance.Whole, out var status) && status.Generation == a.Generation).ToImmutableSortedDictionary(a => a.Instance, a => WholeFacts.OfPart(_recorded[a.Instance.Whole], a)),
         LongestLeaseMs);
 
     public void Hear(AgentEvent happened)
