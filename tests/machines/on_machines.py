@@ -28,7 +28,7 @@ class OnMachines(unittest.TestCase):
         print(f"MEASURED {what}: {value}", flush=True)
 
     def logged(self, machine, text):
-        self.assertTrue(text in machine.log(), f"the log of {machine.name} does not say: {text}")
+        lab.until(f"the log of {machine.name} says: {text}", lambda: text in machine.log())
 
     def assert_counts(self, writers, machines):
         """Value and version are the number of acknowledged writes: each is there, none counted twice."""

@@ -361,8 +361,9 @@ class Failing(OnMachines):
         machine.write("/etc/pryvd/pryvd.yaml", "log_level: info\nlissten: 1\n")
         machine.run("systemctl", "reload", "pryvd")
         lab.until("a refused reload is said", lambda: "unknown key 'lissten'" in machine.run("systemctl", "show", "-p", "StatusText", "pryvd").stdout)
-        warnings = machine.run("journalctl", "-u", "pryvd", "-p", "warning", "--no-pager", "-o", "cat").stdout
-        self.assertIn("unknown key 'lissten'", warnings)
+        read_warnings = ("journalctl", "-u", "pryvd", "-p", "warning", "--no-pager", "-o", "cat")
+        lab.until("it is a warning in the journal", lambda: "unknown key 'lissten'" in machine.run(*read_warnings).stdout)
+        warnings = machine.run(*read_warnings).stdout
         self.assertNotIn('"level":"info"', warnings)
         self.assertTrue(all(line.startswith("{") for line in warnings.splitlines()), "the priority is no part of what is stored")
         machine.pryvd("var", "set", "a=1")
