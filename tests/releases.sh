@@ -16,4 +16,5 @@ while read -r version commit; do
 done <<'RELEASES'
 0.2 5751f66d
 0.3 e948393d
+0.4 653fd507
 RELEASES

@@ -10,12 +10,12 @@ namespace Pryvd.Commands;
 public static class CommandVersions
 {
     /// <summary>The highest version that this program knows. A command that needs a higher one stops this node from applying.</summary>
-    public const uint Known = Fourth;
+    public const uint Known = Fifth;
 
     /// <summary>The version of a new cluster, so that nodes of the first release can join it. It is raised before the first command that needs a higher one.</summary>
     public const uint First = 1;
 
-    /// <summary>All that nodes of 0.1 do not know. Until 0.5: whatever asks whether the cluster or a node has this version.</summary>
+    /// <summary>All that nodes of 0.1 do not know. Until 0.6: whatever asks whether the cluster or a node has this version.</summary>
     public const uint Second = 2;
 
     /// <summary>All that nodes of 0.2 do not know.</summary>
@@ -23,6 +23,9 @@ public static class CommandVersions
 
     /// <summary>All that nodes of 0.3 do not know.</summary>
     public const uint Fourth = 4;
+
+    /// <summary>Everything that nodes of 0.4 do not know.</summary>
+    public const uint Fifth = 5;
 
     /// <summary>The version that a node must know to apply the command: that of its newest field, word, setting or key of a component.</summary>
     public static uint Of(CommandEnvelope command) => Math.Max(FieldVersions.Of(command), command.CommandCase switch
@@ -36,7 +39,7 @@ public static class CommandVersions
     public const uint Beside = Third;
 
     /// <summary>The version with which the command does all that it can: a component that is put keeps its earlier versions, and one of them comes back when the new one fails, and who has left an instance is remembered.</summary>
-    public static uint Wanted(CommandEnvelope command) => command.CommandCase is Case.PutComponent or Case.RemoveUsers || command.PutJob is { Users.Count: > 0 } ? Math.Max(Fourth, Of(command)) : Of(command);
+    public static uint Wanted(CommandEnvelope command) => command.CommandCase is Case.PutComponent or Case.RemoveUsers || command.PutJob is { Users.Count: > 0 } ? Math.Max(Fifth, Of(command)) : Of(command);
 
     /// <summary>A node that does not know the version; null when all do.</summary>
     public static Node? Behind(ClusterState state, uint version) => state.Nodes.Living.FirstOrDefault(node => node.CommandVersion < version);
@@ -64,7 +67,7 @@ public static class CommandVersions
             + "Nothing was changed. Upgrade them first, or decommission those that are gone for good");
     }
 
-    /// <summary>What people call the version that a node runs. Until 0.5: both releases before 0.3 say that they are 0.1.0.</summary>
+    /// <summary>What people call the version that a node runs. Until 0.6: both releases before 0.3 say that they are 0.1.0.</summary>
     public static string ReleaseOf(Node node) => node.CommandVersion < Third ? ReleaseOf(node.CommandVersion) : node.Version;
 
     /// <summary>The first release that knows a version.</summary>

@@ -78,7 +78,7 @@ internal static class VersionDrafts
             && ((status.State == InstanceState.Healthy && draft.TimeMs - status.SinceMs >= healthyForMs) || RunOnce.IsDone(held, status)));
     }
 
-    /// <summary>Nothing of it was still being tried out: where its checks alone have changed, what runs was healthy by those before. Until 0.5: nodes of 0.2 do not ask this.</summary>
+    /// <summary>Nothing of it was still being tried out: where its checks alone have changed, what runs was healthy by those before. Until 0.6: nodes of 0.2 do not ask this.</summary>
     private static bool IsSettled(ComponentTables running, Component item) =>
         item.Update.Stage == UpdateStage.None && running.Assignments.Of(item.Name).All(held => !held.Wanted || (held.SpecVersion == item.Version && running.StatusOf(held)?.Note != StatusNote.ChecksAwaited));
 

@@ -16,7 +16,7 @@ public sealed class ClusterAuthority : IDisposable
     private const int SerialBytes = 16;
     private const int MaxClusterNameLength = 50;
 
-    // Until 0.5: to a clock that is behind the issuer's, a certificate that was just issued must not look like one from the future,
+    // Until 0.6: to a clock that is behind the issuer's, a certificate that was just issued must not look like one from the future,
     // because nodes of 0.1 refuse those.
     private static readonly TimeSpan Backdating = TimeSpan.FromDays(15);
 

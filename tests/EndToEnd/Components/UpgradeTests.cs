@@ -17,14 +17,29 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
 {
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
 
-    /// <summary>A cluster of an older one goes to this one first.</summary>
-    private const string Release = "0.3";
+    private const string Release = "0.4";
+
+    /// <summary>The oldest release that runs beside this one. A cluster of an older release is upgraded to it first.</summary>
+    private const string Oldest = "0.3";
 
     private const string TooOld = "0.2";
 
     private readonly List<TimeSpan> _pauses = [];
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(Setting("UPGRADE_SEED", 1), Setting("UPGRADE_SEEDS", 1))];
+    public static TheoryData<string, int> Seeds
+    {
+        get
+        {
+            var runs = new TheoryData<string, int>();
+            foreach (var seed in Enumerable.Range(Setting("UPGRADE_SEED", 1), Setting("UPGRADE_SEEDS", 1)))
+            {
+                runs.Add(Release, seed);
+                runs.Add(Oldest, seed);
+            }
+
+            return runs;
+        }
+    }
 
     [Fact]
     public void M13_every_command_of_the_release_is_tried_in_a_cluster_of_both_versions() => Assert.Empty(ReleasedDay.Untried());
@@ -33,9 +48,9 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
     [MemberData(nameof(Seeds))]
     [Trait("requirement", "M13")]
     [Trait("Length", "Long")]
-    public async Task M13_an_upgrade_loses_no_write_and_restarts_no_instance(int seed)
+    public async Task M13_an_upgrade_loses_no_write_and_restarts_no_instance(string release, int seed)
     {
-        var old = Old();
+        var old = Old(release);
         await FormAsync(old);
         await RunAllAsync(TimeSpan.FromSeconds(20));
         await using var writers = new Writers(6, [.. Nodes.Nodes]);
@@ -57,7 +72,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
         }
 
         RequireNoRestart();
-        Output.WriteLine($"UPGRADED from {Release}, seed {seed}: {writers.Acknowledged} writes, longest pause {_pauses.Max().TotalMilliseconds:F0} ms");
+        Output.WriteLine($"UPGRADED from {release}, seed {seed}: {writers.Acknowledged} writes, longest pause {_pauses.Max().TotalMilliseconds:F0} ms");
         Assert.True(_pauses.Max() < LongestPause, $"nothing was written for {_pauses.Max()}");
     }
 
@@ -86,13 +101,13 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
     {
         await FormAsync(Old(TooOld));
         await RefusedAsync(Nodes[2]);
-        await RestartAsync(Nodes[2], isKilled: false, Old());
+        await RestartAsync(Nodes[2], isKilled: false, Old(Oldest));
         await Nodes.VotersAsync(3);
 
         // Who goes on with the others nevertheless needs nothing else.
         await RefusedAsync(Nodes[2]);
-        await RestartAsync(Nodes[1], isKilled: false, Old());
-        await RestartAsync(Nodes[0], isKilled: false, Old());
+        await RestartAsync(Nodes[1], isKilled: false, Old(Oldest));
+        await RestartAsync(Nodes[0], isKilled: false, Old(Oldest));
         await Until.Holds("the new version runs by itself", async () => (await Nodes[2].StatusAsync()).Problem.Length == 0);
         await Nodes.SameDigestAsync();
     }
@@ -101,7 +116,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
     {
         await RestartAsync(node, isKilled: false, program: null);
         await Until.Holds("the new version says why it does not run", async () => (await node.StatusAsync()).Problem.Contains($"runs pryvd {TooOld}, which does not work beside", StringComparison.Ordinal));
-        Assert.Contains($"Install {Release} here", (await node.StatusAsync()).Problem, StringComparison.Ordinal);
+        Assert.Contains($"Install {Oldest} here", (await node.StatusAsync()).Problem, StringComparison.Ordinal);
     }
 
     private static string Old(string release = Release)

@@ -46,6 +46,10 @@ public sealed class FieldVersionTests
     [InlineData("""{"name":"a","hooks":{"a_new_one":{"command":["x"]}}}""", 9)]
     [InlineData("""{"name":"a","checks":[{"kind":"a_new_one"}]}""", 9)]
     [InlineData("""{"name":"a","routes":[{"host":"a","port":"b","a_new_one":[]}]}""", 9)]
+    [InlineData("""{"name":"a","home":"standby","stays_in":"group","hooks":{"release":{"command":["x"]}}}""", 4)]
+    [InlineData("""{"name":"a","checks":[{"kind":"https"}],"stop":{"signal":"SIGRTMIN+3"}}""", 4)]
+    [InlineData("""{"name":"a","update":{"rollback_data":true},"container":{"dns_search":["a"]}}""", 4)]
+    [InlineData("""{"name":"a","container":{"a_new_one":["a"]}}""", 9)]
     [InlineData("no json", 1)]
     public void A_spec_needs_the_version_of_its_newest_key_or_choice(string json, uint version) => Assert.Equal(version, SpecVersions.Of(json, newest: 9));
 

@@ -25,7 +25,7 @@ public sealed class ShapeTests
         Assert.Empty(found);
     }
 
-    /// <summary>"Until 0.5:" in a comment marks what exists only for older releases, with the version that removes it.</summary>
+    /// <summary>"Until 0.6:" in a comment marks what exists only for older releases, with the version that removes it.</summary>
     [Fact]
     public void What_was_kept_for_older_releases_goes_with_the_version_that_it_names()
     {

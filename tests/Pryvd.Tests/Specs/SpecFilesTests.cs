@@ -55,7 +55,7 @@ public sealed class SpecFilesTests
         Assert.Equal(["folder"], ClusterVariables.KeysOf(spec));
         Assert.Equal(SpecJson.Write(spec), SpecJson.Write(SpecJson.Read(SpecJson.Write(spec))));
         Assert.Equal(SpecJson.Write(spec), SpecJson.Write(Files.One(SpecText.Of(spec))));
-        Assert.Equal(9u, SpecVersions.Of(SpecJson.Write(spec), 9));
+        Assert.Equal(4u, SpecVersions.Of(SpecJson.Write(spec), 9));
     }
 
     [Theory]

@@ -13,6 +13,7 @@ public sealed class UpgradeTests
     private const int Seeds = 20;
 
     [Theory]
+    [InlineData(CommandVersions.Fourth)]
     [InlineData(CommandVersions.Third)]
     [InlineData(CommandVersions.Second)]
     public void No_command_of_the_newer_version_reaches_a_node_that_does_not_know_it(uint from)

@@ -199,7 +199,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         _opening.Dispose();
     }
 
-    /// <summary>Until 0.5: what a guard of 0.3 does not do of an order, in words for people; null for nothing. It would take the output of a terminal for something else, and run out of memory.</summary>
+    /// <summary>Until 0.6: what a guard of 0.3 does not do of an order, in words for people; null for nothing. It would take the output of a terminal for something else, and run out of memory.</summary>
     private static string? NewIn(StartOrder order) => order.Unit.Count > 0 ? "gives units no settings of their own"
         : order.Container is { Network.Range.Length: > 0 } ? "gives containers no fixed addresses"
         : order.Container?.Settings.ContainsKey(ContainerSettings.Terminal) == true ? "gives containers no terminal"

@@ -114,7 +114,7 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
     }
 
     /// <summary>
-    /// As a child of this daemon, joined to streams that are closed as the program's own are. Until 0.5: the guards of release 0.1, which outlive an upgrade, run no commands.
+    /// As a child of this daemon, joined to streams that are closed as the program's own are. Until 0.6: the guards of release 0.1, which outlive an upgrade, run no commands.
     /// </summary>
     /// <returns>The exit code; null when it was killed at its timeout.</returns>
     public async Task<int?> RunHereAsync(Stream input, Stream output, Stream errors, CancellationToken cancel)

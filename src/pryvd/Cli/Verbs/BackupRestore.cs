@@ -101,7 +101,7 @@ internal static class BackupRestore
         }
         catch (RpcException older) when (older.StatusCode == StatusCode.Unimplemented)
         {
-            // Until 0.5: a daemon of 0.3 notes no such thing, and its backups can be had all the same.
+            // Until 0.6: a daemon of 0.3 notes no such thing, and its backups can be had all the same.
         }
     }
 }

@@ -45,7 +45,7 @@ internal static class ComponentDelete
                 : $"{Visible.Of(component)} is being deleted; it is gone when 'pryvd component list' no longer shows it.");
             if (isPurge && reply.Notes.Count == 0)
             {
-                // Until 0.5: a node of 0.3 does not know what it was asked for.
+                // Until 0.6: a node of 0.3 does not know what it was asked for.
                 throw CliException.Failed($"The data of {Visible.Of(component)} stays on its nodes: this node is of 0.3.", "Ask another node, or upgrade this one");
             }
 

@@ -89,7 +89,7 @@ public enum ContainerSettingKind
 /// <param name="Meaning">For people.</param>
 public sealed record ContainerSetting(string Name, ContainerSettingKind Kind, string Form, string Expected, string Meaning)
 {
-    /// <summary>Until 0.5: what nodes of 0.3 take, where that is less.</summary>
+    /// <summary>Until 0.6: what nodes of 0.3 take, where that is less.</summary>
     public string Former { get; init; } = "";
 
     public bool Fits(string text) => Regex.IsMatch(text, Form, RegexOptions.CultureInvariant);

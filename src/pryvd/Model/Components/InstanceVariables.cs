@@ -25,7 +25,7 @@ public static class InstanceVariables
 
     /// <summary>
     /// IP address of the node to listen on. It stands in the environment alone: whether a component file may name a variable is decided by every node when the
-    /// file is applied, and until 0.5: nodes of 0.1 do not know this one.
+    /// file is applied, and until 0.6: nodes of 0.1 do not know this one.
     /// </summary>
     public const string Bind = Prefix + "BIND";
 

@@ -9,7 +9,7 @@ namespace Pryvd.Model.Components;
 public static class RunPart
 {
     /// <summary>Equal texts run the same.</summary>
-    /// <param name="withFiles">Whether files belong to it that take a restart. Until 0.5: nodes of 0.3 leave them out, so only a cluster without them does it.</param>
+    /// <param name="withFiles">Whether files belong to it that take a restart. Until 0.6: nodes of 0.3 leave them out, so only a cluster without them does it.</param>
     public static string Of(ComponentSpec spec, bool withFiles = false) => SpecJson.Write(OfProgram(spec, withFiles) with
     {
         // The checks of a part decide when others start.

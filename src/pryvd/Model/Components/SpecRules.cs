@@ -15,13 +15,16 @@ public static partial class SpecRules
 
     private static readonly string[] RareSignals = ["SIGABRT", "SIGALRM", "SIGTRAP", "SIGPWR", "SIGCONT", "SIGTSTP", "SIGPIPE", "SIGIO", "SIGURG", "SIGVTALRM", "SIGPROF", "SIGXCPU", "SIGXFSZ", "SIGSYS"];
 
+    /// <summary>Whether nodes before 0.4 accept the signal, too.</summary>
+    public static bool IsCommonSignal(string name) => Signals.Contains(name, StringComparer.Ordinal);
+
     /// <summary>Whether components can be stopped with it. Those of real time have numbers: init in a container ends at SIGRTMIN+3.</summary>
     public static bool IsStopSignal(string name) => Signals.Contains(name, StringComparer.Ordinal) || RareSignals.Contains(name, StringComparer.Ordinal)
         || (name.StartsWith(RealTime, StringComparison.Ordinal) && int.TryParse(name.AsSpan(RealTime.Length), System.Globalization.NumberStyles.None, System.Globalization.CultureInfo.InvariantCulture, out var number) && number is > 0 and <= MostRealTime);
 
     /// <summary>All problems, in the order of the file's keys.</summary>
     /// <param name="spec">What is judged.</param>
-    /// <param name="hasVars">Whether <see cref="ClusterVariables"/> may be named. Until 0.5: nodes of 0.1 refuse them.</param>
+    /// <param name="hasVars">Whether <see cref="ClusterVariables"/> may be named. Until 0.6: nodes of 0.1 refuse them.</param>
     public static IReadOnlyList<SpecProblem> Problems(ComponentSpec spec, bool hasVars = true) => spec.Parts.Count > 0 ? ProblemsOfParts(spec, hasVars) :
     [
         .. Identity(spec),

@@ -98,7 +98,7 @@ internal static class Checks
 
         return form
             .AddStored("name", Forms.Word, c => c.Name, (c, name) => c with { Name = name }, always: 1)
-            .AddStored("kind", Forms.Choice<CheckKind>("process tcp http grpc command"), c => c.Kind, (c, kind) => c with { Kind = kind }, always: 1)
+            .AddStored("kind", Forms.Choice<CheckKind>("process tcp http grpc command", fourth: "https"), c => c.Kind, (c, kind) => c with { Kind = kind }, always: 1)
             .AddStored("port", Forms.Word, c => c.Port, (c, port) => c with { Port = port }, always: 1)
             .AddStored("path", Forms.Word, c => c.Path, (c, text) => c with { Path = text }, always: 1)
             .AddStored("command", Forms.Arguments, c => c.Command, (c, command) => c with { Command = command }, always: 1);

@@ -5,7 +5,7 @@ namespace Pryvd.Model.Fields;
 /// <summary>What an instance finds on its node: its artifact or image, and its files.</summary>
 internal static class Contents
 {
-    /// <summary>Until 0.5: as many as nodes of 0.3 take.</summary>
+    /// <summary>Until 0.6: as many as nodes of 0.3 take.</summary>
     private const int FormerDataPaths = 16;
 
     private static readonly Key Sha256 = new(
@@ -69,7 +69,7 @@ internal static class Contents
         .AddStored("command", Forms.Arguments, f => f.Command, (f, command) => f with { Command = command }, since: 2)
         .AddStored("text", Forms.Flag, f => f.IsText, (f, isText) => f with { IsText = isText }, since: 3)
         .Add("mount", Forms.Text("a path in the container"), f => f.Mount, (f, mount) => f with { Mount = mount }, "of a container: where it is found, too, such as /etc/nginx/nginx.conf", since: 3)
-        .Add("written", Forms.Flag, f => f.IsWritten, (f, isWritten) => f with { IsWritten = isWritten }, "of a [part](#parts) that is a container: its program writes the file. It is made once, as the entry of `data` that is called like `path`, and then moves with the data");
+        .Add("written", Forms.Flag, f => f.IsWritten, (f, isWritten) => f with { IsWritten = isWritten }, "of a [part](#parts) that is a container: its program writes the file. It is made once, as the entry of `data` that is called like `path`, and then moves with the data", since: 4);
 
     /// <summary>The content is in the cluster, so the file itself need not be there.</summary>
     public static YamlMap Write(ArtifactRef artifact) => Nodes.Map(

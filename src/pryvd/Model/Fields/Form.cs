@@ -56,9 +56,10 @@ internal sealed class WordForm<T>(Shape shape, Func<string, T> read, Func<T, str
 /// <param name="first">Since 0.1.</param>
 /// <param name="second">Since 0.2.</param>
 /// <param name="third">Since 0.3.</param>
-internal sealed class KnownWords(string first, string second = "", string third = "")
+/// <param name="fourth">Since 0.4.</param>
+internal sealed class KnownWords(string first, string second = "", string third = "", string fourth = "")
 {
-    private readonly string[][] _releases = [first.Split(' '), second.Split(' '), third.Split(' ')];
+    private readonly string[][] _releases = [first.Split(' '), second.Split(' '), third.Split(' '), fourth.Split(' ')];
 
     public uint Needs(string word, uint newest) => Array.FindIndex(_releases, words => words.Contains(word, StringComparer.Ordinal)) is >= 0 and var release ? (uint)release + 1 : newest;
 }

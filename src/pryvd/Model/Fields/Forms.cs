@@ -56,8 +56,8 @@ internal static class Forms
     /// <summary>One text, or several.</summary>
     public static readonly Form<IReadOnlyList<string>> Texts = new TextsForm(new EitherShape(new TextShape("a text"), new ListShape(new TextShape("a text"), "a list of texts"))) { IsShort = true };
 
-    public static Form<string> Text(string meaning, KnownWords? known = null) =>
-        new WordForm<string>(new TextShape(meaning), text => text, text => text, (row, name) => row.Text(name), (row, name, text) => row.Text(name, text)) { Known = known };
+    public static Form<string> Text(string meaning) =>
+        new WordForm<string>(new TextShape(meaning), text => text, text => text, (row, name) => row.Text(name), (row, name, text) => row.Text(name, text));
 
     public static Form<IReadOnlyList<string>> Words(string meaning) => new TextsForm(new EitherShape(Word.Shape, new ListShape(Word.Shape, meaning)));
 
@@ -78,13 +78,14 @@ internal static class Forms
     /// <param name="first">Words that 0.1 knows.</param>
     /// <param name="second">Words that 0.2 knows, too.</param>
     /// <param name="third">Words that 0.3 knows, too.</param>
-    public static Form<T> Choice<T>(string first = "", string second = "", string third = "")
+    /// <param name="fourth">Words that 0.4 knows, too.</param>
+    public static Form<T> Choice<T>(string first = "", string second = "", string third = "", string fourth = "")
         where T : struct, Enum => new WordForm<T>(
             new WordShape(ComponentWords.All<T>()),
             text => ComponentWords.TryParse<T>(text, out var value) ? value : default,
             ComponentWords.WordOf,
             (row, name) => row.Choice<T>(name),
-            (row, name, value) => row.Text(name, ComponentWords.WordOf(value))) { Known = new KnownWords(first, second, third) };
+            (row, name, value) => row.Text(name, ComponentWords.WordOf(value))) { Known = new KnownWords(first, second, third, fourth) };
 
     private static WordForm<int> Amount(Shape shape, Func<string, int> read, Func<int, string> write) => new(shape, read, write, (row, name) => row.Int(name), (row, name, number) => row.Number(name, number));
 

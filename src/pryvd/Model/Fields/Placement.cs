@@ -39,7 +39,7 @@ internal static class Placement
             .AddStored("inside", Forms.NumberOrNone(1, SpecLimits.MaxPort), p => p.Inside, (p, number) => p with { Inside = number }, since: 3)
             .AddStored("local", Forms.Flag, p => p.IsLocal, (p, isLocal) => p with { IsLocal = isLocal }, since: 3)
             .AddStored("protocol", Forms.Choice<PortProtocol>(third: "tcp udp both"), p => p.Protocol, (p, protocol) => p with { Protocol = protocol }, since: 3)
-            .AddStored("address", Forms.Word, p => p.Address, (p, address) => p with { Address = address }),
+            .AddStored("address", Forms.Word, p => p.Address, (p, address) => p with { Address = address }, since: 4),
         new MapShape(Port, "names with auto or a number"),
         ReadPort,
         port => (port.Name, WritePort(port)));

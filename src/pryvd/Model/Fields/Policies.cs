@@ -25,7 +25,7 @@ internal static class Policies
     public static readonly RecordForm<StopPolicy> Stop = new RecordForm<StopPolicy>(StopPolicy.Default)
         .Add(
             "signal",
-            Forms.Text("a signal", new KnownWords("SIGTERM SIGINT SIGQUIT SIGHUP SIGUSR1 SIGUSR2 SIGWINCH SIGKILL")),
+            new WidenedForm<string>(Forms.Text("a signal"), signal => SpecRules.IsCommonSignal(signal.GetString() ?? "")),
             s => s.Signal,
             (s, signal) => s with { Signal = signal },
             "signal that asks it to stop",
@@ -57,5 +57,5 @@ internal static class Policies
         .Add("deadline", Forms.Time, u => u.DeadlineMs, (u, ms) => u with { DeadlineMs = ms }, "an instance that is not healthy so long after it got the new version has failed", stored: "deadline_ms", always: 2)
         .Add("rollback", Forms.ComesBack, u => u.ComesBack, (u, back) => u with { Rollback = back != ComesBack.Nothing, BringsDataBack = back == ComesBack.Data }, "whether the version before comes back by itself when the new one fails; `data`: with the data from before the update, which takes a [standby](data.md#standbys)", always: 2)
         .Add("verify", new OptionalForm<CheckSpec>(Checks.Verify), u => u.Verify, (u, verify) => u with { Verify = verify }, "runs once on a canary that is healthy; the others get the new version when it passes", since: 2)
-        .AddStored("rollback_data", Forms.Flag, u => u.BringsDataBack, (u, data) => u with { BringsDataBack = data });
+        .AddStored("rollback_data", Forms.Flag, u => u.BringsDataBack, (u, data) => u with { BringsDataBack = data }, since: 4);
 }

@@ -18,7 +18,11 @@ internal static class SpecFields
     private const string EachBoot = "each_boot";
     private const string Parts = "parts";
 
-    /// <summary>Until 0.5: as many as nodes of 0.3 take.</summary>
+    private const string ContainerSettingsOfFourth =
+        "read_only_data shares tty stdin_open domainname dns_search dns_opt cpuset cpu_shares memswap_limit "
+        + "mem_swappiness oom_score_adj device_cgroup_rules runtime cgroup_parent cgroup userns_mode uts storage_opt";
+
+    /// <summary>Until 0.6: as many as nodes of 0.3 take.</summary>
     private const int FormerVariables = 256;
 
     private static readonly string[] OneContent = ["artifact", "image"];
@@ -149,7 +153,7 @@ internal static class SpecFields
                 of: KeyOf.Component)
             .Add(
                 "home",
-                Forms.Choice<HomePolicy>("wait anywhere", "move"),
+                Forms.Choice<HomePolicy>("wait anywhere", "move", fourth: "standby"),
                 s => s.Home,
                 (s, home) => s with { Home = home },
                 "when its node is dead: `wait` for the node, which has its data, go on at its [`standby`](data.md#standbys), or start `anywhere` with an empty folder. `move` waits as well, and leaves a node that is drained together with its data",
@@ -192,7 +196,7 @@ internal static class SpecFields
                 "hooks",
                 new MapForm<HookSpec>(Policies.Hook, new ObjectShape([.. HookNames.All.Select(hook => new Key(hook.Name, Policies.Hook.Shape, hook.Meaning))]))
                 {
-                    Known = new KnownWords("", "freeze thaw export import verify delete follow promote demote position backup check_restore", "users"),
+                    Known = new KnownWords("", "freeze thaw export import verify delete follow promote demote position backup check_restore", "users", "release"),
                 },
                 s => s.Hooks,
                 (s, hooks) => s with { Hooks = hooks },
@@ -233,7 +237,7 @@ internal static class SpecFields
                 "container",
                 new WidenedForm<IReadOnlyDictionary<string, IReadOnlyList<string>>>(new MapForm<IReadOnlyList<string>>(Forms.Arguments, Forms.Word.Shape)
                 {
-                    Known = new KnownWords("", "", "entrypoint working_dir hostname extra_hosts dns machine tmpfs shm_size ulimits sysctls devices gpus cap_add cap_drop group_add security_opt privileged read_only init ipc pid labels"),
+                    Known = new KnownWords("", "", "entrypoint working_dir hostname extra_hosts dns machine tmpfs shm_size ulimits sysctls devices gpus cap_add cap_drop group_add security_opt privileged read_only init ipc pid labels", ContainerSettingsOfFourth),
                 }, ContainerSettings.AreFormer),
                 s => s.Container,
                 (s, container) => s with { Container = container },
@@ -258,15 +262,17 @@ internal static class SpecFields
                 "how often a whole copy of its data is brought to another node, such as `1m`, or `none`, [see data.md](data.md#standbys)",
                 "the setting `pryvd.standby`; `1m` with `home: standby`",
                 isAround: true,
-                of: KeyOf.Component)
+                of: KeyOf.Component,
+                since: 4)
             .Add(
                 "unit",
                 new MapForm<IReadOnlyList<string>>(Forms.Texts, new MapShape(Forms.Texts.Shape, "names of settings with texts, such as ProtectSystem: strict")),
                 s => s.Unit,
                 (s, unit) => s with { Unit = unit },
                 "with `driver: systemd`: what its unit gets beside the usual, under systemd's own names, [see below](#settings-of-units)",
-                of: KeyOf.Component)
-            .AddStored(EachBoot, Forms.Flag, s => s.EachBoot, (s, isEach) => s with { EachBoot = isEach }, isAround: true)
+                of: KeyOf.Component,
+                since: 4)
+            .AddStored(EachBoot, Forms.Flag, s => s.EachBoot, (s, isEach) => s with { EachBoot = isEach }, isAround: true, since: 4)
             .Add(
                 "address",
                 Forms.Word,
@@ -274,7 +280,8 @@ internal static class SpecFields
                 (s, address) => s with { Address = address },
                 "of a container: its address in the network of the instance, with the length of that network's prefix, such as `172.20.0.5/24`. All addresses that are given are in one range",
                 "one that stays the same",
-                of: KeyOf.Part)
+                of: KeyOf.Part,
+                since: 4)
             .Add(
                 "stays_in",
                 Forms.Text("datacenter, group or the key of a tag"),
@@ -283,7 +290,8 @@ internal static class SpecFields
                 "what an instance never leaves with its data: `datacenter`, `group` or the key of a tag, [see data.md](data.md#data-that-stays-in-its-place)",
                 "it may go to any node",
                 isAround: true,
-                of: KeyOf.Component);
+                of: KeyOf.Component,
+                since: 4);
     }
 
     /// <summary>What runs at set times runs once each time.</summary>

@@ -3,7 +3,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Model.Fields;
 
-/// <summary>A form of which nodes of 0.3 take less. Until 0.5: what they would refuse needs the newest command set.</summary>
+/// <summary>A form of which nodes of 0.3 take less. Until 0.6: what they would refuse needs command set 4.</summary>
 /// <param name="form">It.</param>
 /// <param name="isFormer">Whether they take a stored value, too.</param>
 internal sealed class WidenedForm<T>(Form<T> form, Func<JsonElement, bool> isFormer) : Form<T>
@@ -24,7 +24,7 @@ internal sealed class WidenedForm<T>(Form<T> form, Func<JsonElement, bool> isFor
 
     public override bool IsSame(T one, T other) => form.IsSame(one, other);
 
-    public override uint Needs(JsonElement stored, uint newest) => isFormer(stored) ? form.Needs(stored, newest) : newest;
+    public override uint Needs(JsonElement stored, uint newest) => Math.Max(form.Needs(stored, newest), isFormer(stored) ? 1u : 4u);
 }
 
 internal static class WidenedForms
