@@ -72,7 +72,7 @@ internal static class ComponentMessages
             DiskMs = assignment.HomeFrom > 0 ? node?.OldDisk?.Ms ?? 0 : 0,
             Parts = { assignment.Spec.PartPrograms.Select(program => program.Name) },
             NextRunMs = assignment.Spec.Schedule is { } schedule ? RunTimes.Next(schedule, state.PastMs(assignment.SeenMs)) ?? 0 : 0,
-            Note = StatusNotes.Of(detail) is not StatusNote.None and var note ? note.Word() : "",
+            Note = status is not null && status.Detail == detail ? status.Note.WordOrEmpty() : "",
             Runs = { assignment.Runs.Reverse().Select(run => new Pryv.V1.PastRun { StartMs = run.StartMs, EndMs = run.EndMs, Failure = run.Failure }) },
         };
         if (assignment.Role == InstanceRole.Follower && assignment.Spec.Hooks.ContainsKey(HookNames.Position) && Planning.Succession.IsKnown(state))

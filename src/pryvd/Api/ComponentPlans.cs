@@ -73,7 +73,7 @@ internal sealed class ComponentPlans(CurrentOverseer overseer)
             Node = wished.NameOf(decision.Node),
             Reason = decision.Reason,
         }));
-        reply.Waits.AddRange(plan.Waits.Concat(UnsetVariables.Of(wished, plan, specs)).Select(wait => new Pryv.V1.PlanWait { Instance = wait.Instance.ToString(), Reason = wait.Reason }));
+        reply.Waits.AddRange(plan.Waits.Concat(UnsetVariables.Of(wished, plan, specs)).Select(wait => new Pryv.V1.PlanWait { Instance = wait.Instance.ToString(), Reason = wait.Reason, UnsetVariables = { wait.UnsetVariables ?? [] } }));
         return reply;
     }
 

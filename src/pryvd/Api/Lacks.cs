@@ -43,7 +43,7 @@ internal static class Lacks
     {
         var isWell = !shown.Outdated && (shown.State == ComponentMessages.Done || shown.State == InstanceState.Healthy.Word());
         return !isWell ? $"is {shown.State} on {shown.Node}{(shown.Detail.Length > 0 ? $" ({shown.Detail})" : "")}"
-            : StatusNotes.Of(shown.Detail) is StatusNote.ChecksAwaited or StatusNote.FilesAwaited or StatusNote.FormerFile or StatusNote.TemplateRefused ? $"runs on {shown.Node}, but {shown.Detail}"
+            : ComponentWords.TryParse<StatusNote>(shown.Note, out var note) && note is StatusNote.ChecksAwaited or StatusNote.FilesAwaited or StatusNote.FormerFile or StatusNote.TemplateRefused ? $"runs on {shown.Node}, but {shown.Detail}"
             : "";
     }
 }

@@ -20,17 +20,17 @@ internal static class NodeNotices
         return OfQuorum(reply).Concat(OfVoters(session, cluster)).Concat(OfNode(reply)).Concat(OfSources(cluster)).Concat(OfJobs(cluster)).Concat(OfBackups(cluster)).Concat(OfMessages(cluster)).Concat(OfSilence(cluster, nowMs))
             .Concat(MachineNotices.Of(cluster, nowMs)).Concat(StandbyNotices.Of(cluster)).Concat(TakeoverNotices.Of(cluster, nowMs)).Concat(UpgradeNotices.Of(cluster)).Concat(RunningNotices.Of(cluster, nowMs))
             .Concat(reply.Quorum ? [] : RunningNotices.Leased(cluster, new NodeId(session.NodeId)))
-            .Concat(session.Notices.LeftHomes is { Length: > 0 } left ? [new Notice(NoticeKind.Machine, $"node/{reply.Node}", left)] : [])
-            .Concat(session.Faults.Now.Select(fault => new Notice(NoticeKind.Node, $"fault/{fault.Work}", $"A fault in pryvd on {reply.Node} holds up {fault.Work}: {Sentence.Of(fault.Reason)} It is tried again, and all else goes on. Please report it with what 'journalctl -u pryvd' says.")))
-            .Concat(session.Notices.Refusals.Select(refusal => new Notice(NoticeKind.Cluster, $"node/{NameOf(cluster, refusal.Node)}", $"Node {NameOf(cluster, refusal.Node)} refuses this node: {refusal.Reason}")));
+            .Concat(session.Notices.LeftHomes is { Length: > 0 } left ? [new Notice(AlertCode.DataLeftBehind, $"node/{reply.Node}", left)] : [])
+            .Concat(session.Faults.Now.Select(fault => new Notice(AlertCode.InternalError, $"fault/{fault.Work}", $"A fault in pryvd on {reply.Node} holds up {fault.Work}: {Sentence.Of(fault.Reason)} It is tried again, and all else goes on. Please report it with what 'journalctl -u pryvd' says.")))
+            .Concat(session.Notices.Refusals.Select(refusal => new Notice(AlertCode.RejectedByPeer, $"node/{NameOf(cluster, refusal.Node)}", $"Node {NameOf(cluster, refusal.Node)} refuses this node: {refusal.Reason}")));
     }
 
     private static string NameOf(ClusterState cluster, string node) => cluster.Nodes.Find(new NodeId(node))?.Name ?? node;
 
-    private static Notice OfCluster(string topic, string text) => new(NoticeKind.Cluster, $"cluster/{topic}", text);
+    private static Notice OfCluster(AlertCode code, string topic, string text) => new(code, $"cluster/{topic}", text);
 
     private static IEnumerable<Notice> OfQuorum(StatusReply reply) => reply.Quorum || reply.Denial != "" ? []
-        : [OfCluster("leader", $"No leader can be reached from here: writes and plain reads fail; --stale reads answer from this node.{(reply.WaitsFor == "" ? " If most voters are lost for good, see 'pryvd raft recover --help'." : "")}")];
+        : [OfCluster(AlertCode.NoLeader, "leader", $"No leader can be reached from here: writes and plain reads fail; --stale reads answer from this node.{(reply.WaitsFor == "" ? " If most voters are lost for good, see 'pryvd raft recover --help'." : "")}")];
 
     private static IEnumerable<Notice> OfVoters(ClusterSession session, ClusterState cluster)
     {
@@ -38,24 +38,24 @@ internal static class NodeNotices
         var voters = configuration.Voters.ToList();
         if (configuration.IsJoint)
         {
-            yield return OfCluster("voters", "The set of voters is being changed.") with { IsPassing = true };
+            yield return OfCluster(AlertCode.VotersChanging, "voters", "The set of voters is being changed.") with { IsPassing = true };
         }
         else if (voters.Count == 1 && configuration.Members.Count == 2)
         {
-            yield return OfCluster("voters", "One of two nodes votes: two voters would be less safe than one, because either's loss would stop both. A third node, or a witness (token create --role witness), makes it three voters.");
+            yield return OfCluster(AlertCode.SingleVoter, "voters", "One of two nodes votes: two voters would be less safe than one, because either's loss would stop both. A third node, or a witness (token create --role witness), makes it three voters.");
         }
         else if (voters.Count == 2)
         {
-            yield return OfCluster("voters", "Two voters, as was asked for: if either is lost, nothing can be written. Add a third node or a witness.");
+            yield return OfCluster(AlertCode.TwoVoters, "voters", "Two voters, as was asked for: if either is lost, nothing can be written. Add a third node or a witness.");
         }
         else if (voters.ConvertAll(voter => cluster.Nodes.Find(new NodeId(voter.Node))).FindAll(node => node is { State: NodeState.Dead }) is { Count: > 0 } dead && voters.Count - dead.Count == (voters.Count / 2) + 1)
         {
-            yield return OfCluster("voters", $"The cluster has no voter to spare: {string.Join(", ", dead.Select(node => node!.Name))} {(dead.Count == 1 ? "is" : "are")} dead, and no other node can vote instead. If one more is lost, nothing can be written. Start {(dead.Count == 1 ? "it" : "them")} again, or add a node.");
+            yield return OfCluster(AlertCode.NoSpareVoter, "voters", $"The cluster has no voter to spare: {string.Join(", ", dead.Select(node => node!.Name))} {(dead.Count == 1 ? "is" : "are")} dead, and no other node can vote instead. If one more is lost, nothing can be written. Start {(dead.Count == 1 ? "it" : "them")} again, or add a node.");
         }
 
         foreach (var relieved in voters.Where(m => m.Wanted == WantedRole.Observer))
         {
-            yield return new Notice(NoticeKind.Cluster, $"node/{session.NameOfNode(relieved.Node)}", $"{session.NameOfNode(relieved.Node)} votes although it is no manager: no other manager can take its place.");
+            yield return new Notice(AlertCode.VoterNotManager, $"node/{session.NameOfNode(relieved.Node)}", $"{session.NameOfNode(relieved.Node)} votes although it is no manager: no other manager can take its place.");
         }
     }
 
@@ -63,27 +63,27 @@ internal static class NodeNotices
     {
         if (reply.Timing.RecommendedElectionMinMs > reply.Timing.ElectionMinMs)
         {
-            yield return OfCluster("timing", $"Round trips and flushes have been slow for a while for an election timeout of {reply.Timing.ElectionMinMs} ms; 'pryvd var set pryvd.raft.election_ms={reply.Timing.RecommendedElectionMinMs}' avoids needless elections.");
+            yield return OfCluster(AlertCode.ElectionTimeoutLow, "timing", $"Round trips and flushes have been slow for a while for an election timeout of {reply.Timing.ElectionMinMs} ms; 'pryvd var set pryvd.raft.election_ms={reply.Timing.RecommendedElectionMinMs}' avoids needless elections.");
         }
 
         if (reply.Upstream is { Name: "" })
         {
-            yield return new Notice(NoticeKind.Cluster, $"node/{reply.Node}", "This observer has no upstream now: what it has grows old. It tries the members and the observers above it again and again.");
+            yield return new Notice(AlertCode.NoUpstream, $"node/{reply.Node}", "This observer has no upstream now: what it has grows old. It tries the members and the observers above it again and again.");
         }
     }
 
     private static IEnumerable<Notice> OfSources(ClusterState cluster) => cluster.Sources.Values.Where(source => source.Problem.Length > 0)
-        .Select(source => new Notice(NoticeKind.Machine, $"source/{source.Name}", $"Source {source.Name} of machines: {Sentence.Of(source.Problem)}"));
+        .Select(source => new Notice(AlertCode.DiscoveryFailed, $"source/{source.Name}", $"Source {source.Name} of machines: {Sentence.Of(source.Problem)}"));
 
     private static IEnumerable<Notice> OfJobs(ClusterState cluster) =>
         from job in cluster.Jobs.Values
         where job.IsOpen
         let waits = job.State is JobState.Halted or JobState.Waiting
         let needs = waits ? $"; 'pryvd job approve {job.Id}' lets it go on, 'pryvd job cancel {job.Id}' ends it" : ""
-        select new Notice(NoticeKind.Job, $"job/{job.Id}", Sentence.Of($"Job {job.Id} ({job.Kind}) is {job.State.Word()} at {job.Step}{(job.Message.Length > 0 ? $": {job.Message}" : "")}{needs}")) { IsPassing = !waits };
+        select new Notice(waits ? AlertCode.JobWaiting : AlertCode.JobRunning, $"job/{job.Id}", Sentence.Of($"Job {job.Id} ({job.Kind}) is {job.State.Word()} at {job.Step}{(job.Message.Length > 0 ? $": {job.Message}" : "")}{needs}")) { IsPassing = !waits };
 
     private static IEnumerable<Notice> OfMessages(ClusterState cluster) => cluster.Told.Values.Where(told => told.Problem.Length > 0)
-        .Select(told => new Notice(NoticeKind.Message, $"receiver/{told.Receiver}", told.IsUnread
+        .Select(told => new Notice(told.IsUnread ? AlertCode.ReceiverUnreadable : AlertCode.DeliveryFailed, $"receiver/{told.Receiver}", told.IsUnread
             ? $"{told.Receiver} is told nothing: {Sentence.Of(told.Problem)} 'pryvd var set pryvd.notify.{told.Receiver}=...' sets it again."
             : $"Messages to {told.Receiver} are not delivered, and are tried again: {Sentence.Of(told.Problem)} 'pryvd notify test {told.Receiver}' shows what the other side answers."));
 
@@ -91,23 +91,23 @@ internal static class NodeNotices
     private static IEnumerable<Notice> OfSilence(ClusterState cluster, long nowMs) =>
         from silence in Silence.Of(cluster.Vars, nowMs)
         let what = silence.Key == Silence.Everything ? "" : $" of {silence.Key}"
-        select OfCluster("silence", $"No messages{what} are sent for {Age.Of(silence.Value - nowMs)}: somebody silenced them. 'pryvd notify silence --end' ends that.") with { IsPassing = true };
+        select OfCluster(AlertCode.NotificationsSilenced, "silence", $"No messages{what} are sent for {Age.Of(silence.Value - nowMs)}: somebody silenced them. 'pryvd notify silence --end' ends that.") with { IsPassing = true };
 
     private static IEnumerable<Notice> OfBackups(ClusterState cluster)
     {
         if (Schedule.Problem(cluster, BackupJob.Everything(cluster)) is { } missing)
         {
-            yield return new Notice(NoticeKind.Backup, "cluster/backups", $"{missing}.");
+            yield return new Notice(AlertCode.BackupMissing, "cluster/backups", $"{missing}.");
         }
 
         foreach (var (name, why) in BackupJob.FailedNow(cluster))
         {
-            yield return new Notice(NoticeKind.Backup, SubjectOf(name), Sentence.Of($"The last backup of {BackupJob.Shown(name)} failed: {why}"));
+            yield return new Notice(AlertCode.BackupFailed, SubjectOf(name), Sentence.Of($"The last backup of {BackupJob.Shown(name)} failed: {why}"));
         }
 
         foreach (var torn in BackupJob.TornNow(cluster))
         {
-            yield return new Notice(NoticeKind.Backup, SubjectOf(torn.Split(' ')[0]), Sentence.Of($"The last backup of {torn}"));
+            yield return new Notice(AlertCode.BackupInconsistent, SubjectOf(torn.Split(' ')[0]), Sentence.Of($"The last backup of {torn}"));
         }
     }
 

@@ -28,7 +28,7 @@ internal static class NodeStatus
         var notices = NoticeList.Shown(Notices(host, reply));
         reply.Notices.AddRange(notices.Select(notice => notice.Text));
         reply.Outages.AddRange(notices.Where(notice => notice.IsOutage).Select(notice => notice.Text));
-        reply.Needs.AddRange(notices.Select(notice => new Need { Kind = notice.Kind.Word(), Subject = notice.Subject, Text = notice.Text, Outage = notice.IsOutage, Passing = notice.IsPassing }));
+        reply.Needs.AddRange(notices.Select(notice => new Need { Code = notice.Code.Name, Kind = notice.Kind.Word(), Subject = notice.Subject, Text = notice.Text, Outage = notice.IsOutage, Passing = notice.IsPassing }));
         return reply;
     }
 

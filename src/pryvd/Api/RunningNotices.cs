@@ -25,13 +25,13 @@ internal static class RunningNotices
     public static IEnumerable<Notice> Leased(ClusterState state, NodeId node)
     {
         var leased = state.Running.Assignments.All.Where(held => held is { Wanted: true, IsLeased: true } && held.Node == node).ToList();
-        return leased.Count == 0 ? [] : [new Notice(NoticeKind.Cluster, "cluster/leases", $"{Named(leased)} {(leased.Count == 1 ? "stops" : "stop")} on this node until there is a quorum again: another node may take over what has 'home: anywhere', 'home: standby' or 'replicas'.")];
+        return leased.Count == 0 ? [] : [new Notice(AlertCode.LeasedInstancesStopped, "cluster/leases", $"{Named(leased)} {(leased.Count == 1 ? "stops" : "stop")} on this node until there is a quorum again: another node may take over what has 'home: anywhere', 'home: standby' or 'replicas'.")];
     }
 
     private static Dictionary<string, Notice> Updates(ClusterState state) => state.Running.Components.Values
         .Select(component => (component.Name, Story: UpdateStory.Of(state, component)))
         .Where(item => item.Story.Standing is not (UpdateStanding.None or UpdateStanding.Updating or UpdateStanding.Restarting))
-        .ToDictionary(item => item.Name, item => new Notice(NoticeKind.Update, $"component/{item.Name}", $"The update of {item.Name} is {item.Story.Standing.Word().Replace('_', ' ')}: {item.Story.Detail}"), StringComparer.Ordinal);
+        .ToDictionary(item => item.Name, item => new Notice(AlertCode.UpdateStopped, $"component/{item.Name}", $"The update of {item.Name} is {item.Story.Standing.Word().Replace('_', ' ')}: {item.Story.Detail}"), StringComparer.Ordinal);
 
     /// <summary>What may run anywhere starts on other nodes by itself, and what has run once needs no node any more. What runs at set times needs it for the next one.</summary>
     private static ILookup<NodeId, Assignment> Homes(ClusterState state) => state.Running.Assignments.All
@@ -44,13 +44,13 @@ internal static class RunningNotices
 
     private static IEnumerable<Node> Dead(ClusterState state) => state.Nodes.Living.Where(node => node.State == NodeState.Dead);
 
-    private static Notice OfNode(Node node, string text) => new(NoticeKind.Node, $"node/{node.Name}", text);
+    private static Notice OfNode(AlertCode code, Node node, string text) => new(code, $"node/{node.Name}", text);
 
     private static IEnumerable<Notice> Waiting(ClusterState state)
     {
         var homes = Homes(state);
         return Dead(state).Where(node => homes[node.Id].Any())
-            .SelectMany(node => Waiting(state, node, homes[node.Id].ToLookup(held => HasHeir(state, held))).Select(text => OfNode(node, text) with
+            .SelectMany(node => Waiting(state, node, homes[node.Id].ToLookup(held => HasHeir(state, held))).Select(text => OfNode(AlertCode.NodeDeadWithInstances, node, text) with
             {
                 IsOutage = true,
                 Components = [.. homes[node.Id].Select(held => held.Instance.Component).Distinct()],
@@ -90,7 +90,7 @@ internal static class RunningNotices
     private static IEnumerable<Notice> Idle(ClusterState state)
     {
         var homes = Homes(state);
-        return Dead(state).Where(node => !homes[node.Id].Any()).Select(node => OfNode(node, $"{node.Name} is dead; nothing waits for it. {DiskCopies.Advice(node)}".TrimEnd()));
+        return Dead(state).Where(node => !homes[node.Id].Any()).Select(node => OfNode(AlertCode.NodeDead, node, $"{node.Name} is dead; nothing waits for it. {DiskCopies.Advice(node)}".TrimEnd()));
     }
 
     /// <summary>Their nodes were taken out of the cluster. Whatever was saved comes back with one command.</summary>
@@ -99,19 +99,19 @@ internal static class RunningNotices
         var gone = state.Running.Assignments.All.Where(held => LostHome.IsHomeGone(state, held) && IsWanted(state, held)).ToList();
         var (saved, unsaved) = (gone.FindAll(held => LostHome.Is(state, held) && IsBest(state, held)), gone.FindAll(held => LostHome.Is(state, held) && !IsBest(state, held)));
         return saved.GroupBy(held => held.Instance.Component).Select(group => group.ToList())
-            .Select(held => new Notice(NoticeKind.Instance, $"component/{held[0].Instance.Component}", $"{Named(held)} lost {(held.Count == 1 ? "its" : "their")} data with a node that was taken out of the cluster: 'pryvd backup restore --lost' brings the last {(held.Count == 1 ? "backup" : "backups")} to other nodes."))
-            .Concat(unsaved.Select(held => OfInstance(held, $"{held.Instance} does not run{(IsSaved(state, held) ? "" : ", and there is no backup")}: {LostHome.Why(state, held)}.")))
-            .Concat(gone.Except(saved).Except(unsaved).Select(held => OfInstance(held, $"{held.Instance} does not run: its node was taken out of the cluster, and no other copy of it is healthy; 'pryvd component explain {held.Instance}' says more.")))
+            .Select(held => new Notice(AlertCode.HomeLost, $"component/{held[0].Instance.Component}", $"{Named(held)} lost {(held.Count == 1 ? "its" : "their")} data with a node that was taken out of the cluster: 'pryvd backup restore --lost' brings the last {(held.Count == 1 ? "backup" : "backups")} to other nodes."))
+            .Concat(unsaved.Select(held => OfInstance(AlertCode.HomeLost, held, $"{held.Instance} does not run{(IsSaved(state, held) ? "" : ", and there is no backup")}: {LostHome.Why(state, held)}.")))
+            .Concat(gone.Except(saved).Except(unsaved).Select(held => OfInstance(AlertCode.HomeLost, held, $"{held.Instance} does not run: its node was taken out of the cluster, and no other copy of it is healthy; 'pryvd component explain {held.Instance}' says more.")))
             .Select(notice => notice with { IsOutage = true });
     }
 
-    private static Notice OfInstance(Assignment held, string text) => new(NoticeKind.Instance, $"instance/{held.Instance}", text);
+    private static Notice OfInstance(AlertCode code, Assignment held, string text) => new(code, $"instance/{held.Instance}", text);
 
     /// <summary>Why no node has them, the leader alone can say: it knows what is left of each.</summary>
     private static IEnumerable<Notice> Unplaced(ClusterState state) => state.Running.Components.Values
         .Select(component => ComponentMessages.UnplacedOf(state, component).ToList()).Where(instances => instances.Count > 0)
         .Select(instances => new Notice(
-            NoticeKind.Instance, $"component/{instances[0].Component}",
+            AlertCode.InstanceUnplaced, $"component/{instances[0].Component}",
             $"{instances[0]}{(instances.Count > 1 ? $" and {instances.Count - 1} more of {instances[0].Component}" : "")} {(instances.Count > 1 ? "have" : "has")} no node; 'pryvd component explain {instances[0]}' says why.") { IsOutage = true });
 
     private static bool IsWanted(ClusterState state, Assignment held) =>
@@ -128,7 +128,7 @@ internal static class RunningNotices
     /// <summary>They are well and serve, but not with what somebody wanted.</summary>
     private static IEnumerable<Notice> FormerFiles(ClusterState state) => state.Running.Assignments.All
         .Where(held => held.Wanted && state.Running.StatusOf(held) is { State: InstanceState.Healthy, Note: StatusNote.FormerFile or StatusNote.TemplateRefused })
-        .Select(held => OfInstance(held, $"{held.Instance} runs, but {state.Running.StatusOf(held)!.Detail}"));
+        .Select(held => OfInstance(AlertCode.ConfigFileOutdated, held, $"{held.Instance} runs, but {state.Running.StatusOf(held)!.Detail}"));
 
     /// <summary>Between two runs at set times, of a component that shall run.</summary>
     private static IEnumerable<Assignment> BetweenRuns(ClusterState state) => state.Running.Assignments.All
@@ -136,7 +136,7 @@ internal static class RunningNotices
 
     /// <summary>Until the next run goes well.</summary>
     private static IEnumerable<Notice> FailedRuns(ClusterState state) => BetweenRuns(state).Where(held => held.Runs is [.., { Failure.Length: > 0 }])
-        .Select(held => OfRun(held, $"The last run of {held.Instance} failed: {held.Runs[^1].Failure}. 'pryvd logs {held.Instance}' shows its output, 'pryvd component trigger {held.Instance.Component}' runs it now."));
+        .Select(held => OfRun(AlertCode.RunFailed, held, $"The last run of {held.Instance} failed: {held.Runs[^1].Failure}. 'pryvd logs {held.Instance}' shows its output, 'pryvd component trigger {held.Instance.Component}' runs it now."));
 
     /// <summary>A dead node is named with what waits for it.</summary>
     private static IEnumerable<Notice> MissedRuns(ClusterState state, long nowMs) =>
@@ -144,20 +144,20 @@ internal static class RunningNotices
         where held.SeenMs > 0 && state.Nodes.Find(held.Node) is { IsSilent: false, IsGone: false }
         let due = RunTimes.Next(held.Spec.Schedule!, state.PastMs(held.SeenMs))
         where due + Late.TotalMilliseconds < nowMs
-        select OfRun(held, $"{held.Instance} was due {Age.Of(nowMs - due.Value)} ago and has not run; 'pryvd component explain {held.Instance}' says why. It runs once as soon as it can.");
+        select OfRun(AlertCode.RunMissed, held, $"{held.Instance} was due {Age.Of(nowMs - due.Value)} ago and has not run; 'pryvd component explain {held.Instance}' says why. It runs once as soon as it can.");
 
-    private static Notice OfRun(Assignment held, string text) => new(NoticeKind.Run, $"instance/{held.Instance}", text);
+    private static Notice OfRun(AlertCode code, Assignment held, string text) => new(code, $"instance/{held.Instance}", text);
 
     /// <param name="state">The cluster.</param>
     /// <param name="told">Components whose update says already what is wrong.</param>
     private static IEnumerable<Notice> Stuck(ClusterState state, ICollection<string> told) => state.Running.Assignments.All
         .Where(held => held.Wanted && !told.Contains(held.Instance.Component) && !LostHome.IsHomeGone(state, held) && state.Running.StatusOf(held) is { } status && IsStuck(status))
-        .Select(held => OfInstance(held, Why(held.Instance, state.Running.StatusOf(held)!)) with { IsOutage = true });
+        .Select(held => OfInstance(AlertCode.InstanceDown, held, Why(held.Instance, state.Running.StatusOf(held)!)) with { IsOutage = true });
 
     private static string Why(InstanceId id, InstanceStatus status) =>
         $"{id} is {status.State.Word()}{(status.Detail.Length > 0 ? $": {status.Detail}" : "")}; 'pryvd component explain {id}' says {(status.Detail.Length > 0 ? "more" : "why")}.";
 
     /// <summary>An instance that its checks call unhealthy is restarted, or its component says otherwise.</summary>
     private static bool IsStuck(InstanceStatus status) => status.State is InstanceState.DataLost or InstanceState.CrashLoop or InstanceState.GaveUp or InstanceState.Failed
-        || (status.State == InstanceState.Unhealthy && status.Detail.StartsWith(StatusNotes.HasFormerUsers, StringComparison.Ordinal));
+        || status is { State: InstanceState.Unhealthy, Note: StatusNote.RemovedUsersRemain };
 }

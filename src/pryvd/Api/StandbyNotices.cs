@@ -14,7 +14,7 @@ internal static class StandbyNotices
         var alone = state.Running.Assignments.All.Where(held => held is { HomeMade: true, Standby: null, Spec.StandbyMs: null } && Standbys.AreOf(held.Spec)).ToList();
         return alone.Count == 0 || !IsAdvised(state) ? [] :
         [
-            new Notice(NoticeKind.Standby, "cluster/standbys", $"The data of {alone[0].Instance}{(alone.Count > 1 ? $" and {alone.Count - 1} more" : "")} is on one machine alone, and there are no backups. 'pryvd var set {SettingRule.Standby.Key}=5m' keeps a second copy on another node, at most 5 minutes old; 0s ends this advice."),
+            new Notice(AlertCode.NoSecondCopy, "cluster/standbys", $"The data of {alone[0].Instance}{(alone.Count > 1 ? $" and {alone.Count - 1} more" : "")} is on one machine alone, and there are no backups. 'pryvd var set {SettingRule.Standby.Key}=5m' keeps a second copy on another node, at most 5 minutes old; 0s ends this advice."),
         ];
     }
 

@@ -16,7 +16,7 @@ internal static class StartObstacles
         .FirstOrDefault(problem => problem is not null);
 
     private static string? Of(ClusterState state, Assignment held) => Unset(state, held)
-        ?? (state.Running.StatusOf(held)!.Detail is var detail && detail.IndexOf(StatusNotes.NotAgain, StringComparison.Ordinal) is >= 0 and var at ? detail[(at + StatusNotes.NotAgain.Length)..] : null);
+        ?? (state.Running.StatusOf(held) is { Note: StatusNote.CannotRestart } status ? status.Detail : null);
 
     private static string? Unset(ClusterState state, Assignment held)
     {

@@ -15,7 +15,7 @@ internal static class TakeoverNotices
         where held is { Role: InstanceRole.Primary, Wanted: true, AwaitingMs: > 0 }
         let text = Of(state, held, nowMs)
         where text is not null
-        select new Notice(NoticeKind.Instance, $"instance/{held.Instance.First}", text);
+        select new Notice(AlertCode.FailoverBlocked, $"instance/{held.Instance.First}", text);
 
     /// <summary>Null where nothing is waited for.</summary>
     public static string? Of(ClusterState state, Assignment primary, long nowMs)

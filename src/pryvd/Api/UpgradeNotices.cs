@@ -18,8 +18,8 @@ internal static class UpgradeNotices
     ];
 
     public static IEnumerable<Notice> Of(ClusterState state) =>
-        Versions(state).Select(text => new Notice(NoticeKind.Cluster, "cluster/versions", text) { IsPassing = true })
-            .Concat(Guards(state).Select(text => new Notice(NoticeKind.Reboot, "cluster/guards", text)));
+        Versions(state).Select(text => new Notice(AlertCode.MixedVersions, "cluster/versions", text) { IsPassing = true })
+            .Concat(Guards(state).Select(text => new Notice(AlertCode.GuardOutdated, "cluster/guards", text)));
 
     /// <summary>The nodes by their versions, while these differ, and what waits for the older ones.</summary>
     public static IEnumerable<string> Versions(ClusterState state)

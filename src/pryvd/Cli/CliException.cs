@@ -7,6 +7,11 @@ internal sealed class CliException(int exitCode, string message, string? hint = 
 
     public string? Hint { get; } = hint;
 
+    /// <summary>One of <see cref="ErrorCodes"/>.</summary>
+    public string Code { get; private init; } = ErrorCodes.FromExitCode(exitCode);
+
+    public CliException WithCode(string code) => new(ExitCode, Message, Hint) { Code = code };
+
     /// <summary>The command line itself is wrong, and the daemon was not asked for anything.</summary>
     public static CliException Usage(string message, string? hint = null) => new(Cli.ExitCode.WrongUsage, message, hint);
 

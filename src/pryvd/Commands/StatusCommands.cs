@@ -120,7 +120,10 @@ internal static class StatusCommands
             state,
             Clip.To(record.Detail, Limits.ReasonCharacters),
             old is not null && IsOfOneRun(draft, old, record, state) ? old.SinceMs : draft.TimeMs,
-            draft.Index);
+            draft.Index)
+        {
+            ReportedNote = ComponentWords.TryParse<StatusNote>(record.Note, out var note) ? note : StatusNote.None,
+        };
         if (old is not null && status with { Changed = old.Changed } == old)
         {
             return;

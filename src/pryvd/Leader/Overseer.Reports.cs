@@ -61,7 +61,7 @@ public sealed partial class Overseer
         _news.Put(report.Node, news);
 
         // Such a status is a wish, changes who may take over, or ends a run at a set time: the next plan follows as soon as it is recorded.
-        _waits |= news.Any(status => StatusNotes.Of(status.Detail) is StatusNote.RestartAwaited or StatusNote.PortTaken
+        _waits |= news.Any(status => ReportReader.NoteOf(status) is StatusNote.RestartAwaited or StatusNote.PortTaken
             || _state.Running.Assignments.Find(InstanceId.Of(status.Component, status.Ordinal)) is { Role: InstanceRole.Follower } or { Spec.Schedule: not null });
         TellStatuses();
     }

@@ -75,11 +75,15 @@ internal static class ReportReader
         return news;
     }
 
+    public static StatusNote NoteOf(StatusRecord status) =>
+        ComponentWords.TryParse<StatusNote>(status.Note, out var note) ? note : LegacyStatusText.Decode(status.Detail);
+
     private static WorkResult? Read(WorkReport work) =>
         Words.TryParseWorkState(work.State, out var state) ? new WorkResult(work.Id, state, Clip.To(work.Detail, Job.MaxMessage)) : null;
 
     private static bool Differs(StatusRecord status, Assignment held, InstanceStatus? recorded) =>
         recorded is null
         || (status.HomeMade && !held.HomeMade)
+        || recorded.ReportedNote.WordOrEmpty() != status.Note
         || recorded.State.Word() != status.State || recorded.Detail != status.Detail || recorded.SpecVersion != status.SpecVersion || recorded.Restart != status.Restart;
 }

@@ -4,7 +4,11 @@ namespace Pryvd.Planning;
 
 /// <summary>An instance for which nothing can be decided now, and what it waits for.</summary>
 /// <param name="NeedsPerson">Nothing that the cluster does by itself ends it soon.</param>
-public sealed record PlanWait(InstanceId Instance, Bucket Bucket, string Reason, bool NeedsPerson = false);
+public sealed record PlanWait(InstanceId Instance, Bucket Bucket, string Reason, bool NeedsPerson = false)
+{
+    /// <summary>The variables that the instance waits for, or null if it waits for something else.</summary>
+    public IReadOnlyList<string>? UnsetVariables { get; init; }
+}
 
 /// <summary>The decisions that are due now, in order, and the instances that wait. Equal inputs give equal plans.</summary>
 /// <param name="Waits">In the order of the instances.</param>

@@ -24,7 +24,7 @@ internal static class UnsetVariables
             {
                 if (input.State.Nodes.Find(id) is { } node && Unset(input.State, node, spec.Name, keys) is { Count: > 0 } unset)
                 {
-                    yield return new PlanWait(instance, Bucket.Wait, $"not set for it on node {node.Name}: {string.Join(", ", unset)}; set {(unset.Count == 1 ? $"this variable with '{SecretNames.CommandFor(unset[0])}'" : $"these variables with 'pryvd var set'{(unset.Exists(SecretNames.Has) ? ", and --secret for passwords" : "")}")}");
+                    yield return new PlanWait(instance, Bucket.Wait, $"not set for it on node {node.Name}: {string.Join(", ", unset)}; set {(unset.Count == 1 ? $"this variable with '{SecretNames.CommandFor(unset[0])}'" : $"these variables with 'pryvd var set'{(unset.Exists(SecretNames.Has) ? ", and --secret for passwords" : "")}")}") { UnsetVariables = unset };
                 }
             }
         }

@@ -27,7 +27,7 @@ public sealed class RunningNoticesTests
         // Checks that fail now and then are no news, but this lasts until somebody helps.
         world.SetStatus(new InstanceId("core", 1), InstanceState.Unhealthy, "503");
         Assert.Empty(All(world));
-        world.SetStatus(new InstanceId("core", 1), InstanceState.Unhealthy, $"{StatusNotes.HasFormerUsers}no space left on device");
+        world.SetStatus(new InstanceId("core", 1), InstanceState.Unhealthy, $"{StatusNotes.HasFormerUsers}no space left on device", StatusNote.RemovedUsersRemain);
         Assert.Equal([$"core/1 is unhealthy: {StatusNotes.HasFormerUsers}no space left on device; 'pryvd component explain core/1' says more."], All(world));
     }
 
@@ -38,9 +38,9 @@ public sealed class RunningNoticesTests
         world.AddNode("n1", new NodeCapacity(8_000, 8_000));
         world.PutComponent(TestSpec.Of("core", 2));
         world.Settle();
-        world.SetStatus(new InstanceId("core", 1), InstanceState.Healthy, $"file a.conf {StatusNotes.FormerFile}: line 1: there is no variable 'x'");
+        world.SetStatus(new InstanceId("core", 1), InstanceState.Healthy, $"file a.conf {StatusNotes.FormerFile}: line 1: there is no variable 'x'", StatusNote.FormerFile);
 
-        Assert.Equal(["core/1 runs, but file a.conf could not be made anew, and stays as it was: line 1: there is no variable 'x'"], All(world));
+        Assert.Equal([$"core/1 runs, but file a.conf {StatusNotes.FormerFile}: line 1: there is no variable 'x'"], All(world));
         Assert.Empty(Outages(world));
     }
 

@@ -26,8 +26,8 @@ public sealed class ChoiceTests
         world.Settle();
         Notice[] notices =
         [
-            new(NoticeKind.Node, "node/n1", ""), new(NoticeKind.Node, "node/n2", ""),
-            new(NoticeKind.Instance, "instance/web/0", ""), new(NoticeKind.Instance, "instance/core/0", ""),
+            new(AlertCode.NodeDead, "node/n1", ""), new(AlertCode.NodeDead, "node/n2", ""),
+            new(AlertCode.InstanceDown, "instance/web/0", ""), new(AlertCode.InstanceDown, "instance/core/0", ""),
         ];
 
         var setting = ReceiverJson.Read("ops", $$"""{"mail": "ops@example.com"{{choice}}}""");

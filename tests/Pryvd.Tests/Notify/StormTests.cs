@@ -23,8 +23,8 @@ public sealed class StormTests : IDisposable
     public async Task It_is_one_short_message_in_which_nothing_hides_behind_a_component_with_many_instances(string form, int most)
     {
         var wrong = Enumerable.Range(0, 498).Select(number => $"batch/{number}").Append("database/0")
-            .Select(name => new Notice(NoticeKind.Instance, $"instance/{name}", $"{name} is crash_loop; 'pryvd component explain {name}' says why.") { IsOutage = true })
-            .Append(new Notice(NoticeKind.Backup, "instance/shop/0", "The last backup of shop/0 failed: the place is full."));
+            .Select(name => new Notice(AlertCode.InstanceDown, $"instance/{name}", $"{name} is crash_loop; 'pryvd component explain {name}' says why.") { IsOutage = true })
+            .Append(new Notice(AlertCode.BackupFailed, "instance/shop/0", "The last backup of shop/0 failed: the place is full."));
         using var sender = new Sender((_, _, _, _) => throw new InvalidOperationException("no command runs here"));
         var setting = ReceiverJson.Read("ops", $$"""{"{{form}}": "{{_web.Address}}/hook"}""");
 
@@ -41,7 +41,7 @@ public sealed class StormTests : IDisposable
     [Fact]
     public async Task A_template_gets_no_more_text_than_chats_take()
     {
-        var wrong = Enumerable.Range(0, 20).Select(number => new Notice(NoticeKind.Instance, $"instance/web{number}/0", new string('x', 400)));
+        var wrong = Enumerable.Range(0, 20).Select(number => new Notice(AlertCode.InstanceDown, $"instance/web{number}/0", new string('x', 400)));
         using var sender = new Sender((_, _, _, _) => throw new InvalidOperationException("no command runs here"));
         var setting = ReceiverJson.Read("ops", $$"""{"http": "{{_web.Address}}/hook", "body": {"chat_id": "7", "text": "${text}"} }""");
 

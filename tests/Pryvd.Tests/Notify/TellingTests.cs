@@ -40,7 +40,7 @@ public sealed class TellingTests
         "[prod] The last backup of nightly/0 failed: restic, which keeps the backups, is not installed on n1.example, and so it has to ...")]
     public void A_title_ends_with_a_sentence_or_else_a_word_and_the_text_has_all(string text, string title)
     {
-        var letter = new Letter("prod", [new Notice(NoticeKind.Run, "instance/nightly/0", text)], [], 0);
+        var letter = new Letter("prod", [new Notice(AlertCode.RunFailed, "instance/nightly/0", text)], [], 0);
 
         Assert.Equal(title, letter.Title);
         Assert.Contains(text, letter.Text, StringComparison.Ordinal);
@@ -216,7 +216,7 @@ public sealed class TellingTests
         {
             for (var end = Now + time; Now < end; Now += Step)
             {
-                _matters.Look(_wrong.Keys.Select(name => new Notice(NoticeKind.Instance, $"instance/{name}", $"{name} is failed.") { IsOutage = true }), Now);
+                _matters.Look(_wrong.Keys.Select(name => new Notice(AlertCode.InstanceDown, $"instance/{name}", $"{name} is failed.") { IsOutage = true }), Now);
                 Send();
                 if (_telling.ToRecord(Now) is { } told)
                 {

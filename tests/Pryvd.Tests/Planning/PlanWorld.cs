@@ -151,14 +151,15 @@ internal sealed class PlanWorld
         State = State with { Vars = vars, Settings = Settings.From(vars) };
     }
 
-    public void SetStatus(InstanceId instance, InstanceState state, string detail = "")
+    public void SetStatus(InstanceId instance, InstanceState state, string detail = "", StatusNote note = StatusNote.None)
     {
+        note = note == StatusNote.None ? LegacyStatusText.Decode(detail) : note;
         var held = State.Running.Assignments.Find(instance)!;
         var sinceMs = State.Running.StatusOf(held) is { } former && former.State == state && former.SpecVersion == held.RunVersion ? former.SinceMs : (long)Now.TotalMilliseconds;
-        var runs = StatusNotes.Of(detail) is StatusNote.Releasing or StatusNote.GivenUp ? held.RunVersion - 1 : held.RunVersion;
-        var status = new InstanceStatus(instance, held.Node, held.Generation, runs, held.Restart, state, detail, sinceMs, Next());
+        var runs = note is StatusNote.Releasing or StatusNote.GivenUp ? held.RunVersion - 1 : held.RunVersion;
+        var status = new InstanceStatus(instance, held.Node, held.Generation, runs, held.Restart, state, detail, sinceMs, Next()) { ReportedNote = note };
         Running(running => running with { Statuses = running.Statuses.SetItem(instance, status) });
-        if (state == InstanceState.Healthy && held.Release > 0 && StatusNotes.Of(detail) == StatusNote.None)
+        if (state == InstanceState.Healthy && held.Release > 0 && note == StatusNote.None)
         {
             var component = State.Running.Components[instance.Component] with { Released = held.Release, Changed = Next() };
             held = held with { Release = 0, Changed = Next() };

@@ -129,7 +129,7 @@ public sealed partial class AgentCore
         }
 
         _reporting = _reporting with { IsUrgent = true };
-        return facts.Status is { State: InstanceState.Healthy } ? unwatched with { Health = new HealthFacts(run.Run, true, StatusNote.ChecksAwaited.Sentence()) } : unwatched;
+        return facts.Status is { State: InstanceState.Healthy } ? unwatched with { Health = new HealthFacts(run.Run, true, StatusNote.ChecksAwaited.Sentence()) { Note = StatusNote.ChecksAwaited } } : unwatched;
     }
 
     private OrderMark Mark(Assignment order) => new(_orders.Epoch, order.Generation);

@@ -158,7 +158,10 @@ public sealed partial class AgentCore
             run is null || facts.Obeys(run) ? order.Restart : run.Restart,
             step.State ?? former?.State ?? InstanceState.Pending,
             step.State is null ? former?.Detail ?? "" : Clip(step.Detail),
-            IsHomeMade(order));
+            IsHomeMade(order))
+        {
+            Note = step.State is null ? former?.Note ?? StatusNote.None : step.Note,
+        };
         if (status.IsTurnFrom(facts.Status))
         {
             _reporting = _reporting with { IsUrgent = true };
@@ -338,7 +341,7 @@ public sealed partial class AgentCore
         if (_nowMs >= _reporting.DueAtMs)
         {
             _reporting = _reporting.Sent(_nowMs);
-            _effects.Add(new AgentEffect.Report(_reporting.Message(_self, _measure, _orders.Applied, _isListed, WholeFacts.Of(_instances.Values)), _reporting.PatienceMs));
+            _effects.Add(new AgentEffect.Report(_reporting.Message(_self, _measure, _orders, _isListed, WholeFacts.Of(_instances.Values)), _reporting.PatienceMs));
         }
 
         Wake(_reporting.DueAtMs);

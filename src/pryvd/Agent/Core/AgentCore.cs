@@ -246,7 +246,7 @@ public sealed partial class AgentCore
 
     private void OnStartFailed(AgentEvent.StartFailed failed)
     {
-        Change(failed.Instance, f => f with { Starting = null, Trouble = Later(f, failed.Reason) });
+        Change(failed.Instance, f => f with { Starting = null, Trouble = Later(f, failed.Reason) with { Note = failed.Note } });
         if (Facts(failed.Instance).Version is { } version)
         {
             // The files of the version may be damaged, so they are checked again.

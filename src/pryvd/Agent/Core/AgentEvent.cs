@@ -33,7 +33,7 @@ public abstract record AgentEvent
     public sealed record Started(DriverInstance Run) : AgentEvent;
 
     /// <summary>Answers <see cref="AgentEffect.Start"/>. The next listing shows whether the run exists after all.</summary>
-    public sealed record StartFailed(InstanceId Instance, long Run, string Reason) : AgentEvent;
+    public sealed record StartFailed(InstanceId Instance, long Run, string Reason, StatusNote Note = StatusNote.None) : AgentEvent;
 
     /// <summary>Work on a version has come to a stage: <see cref="VersionStage.Fetching"/> or <see cref="VersionStage.Preparing"/>.</summary>
     public sealed record VersionStaged(VersionKey Key, VersionStage Stage) : AgentEvent;

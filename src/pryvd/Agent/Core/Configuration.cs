@@ -46,6 +46,12 @@ public sealed record Configuration
     /// <summary>What people should know though it can be started: a file that could not be made anew.</summary>
     public string Note { get; init; } = "";
 
+    /// <summary>The code for <see cref="Problem"/>.</summary>
+    public StatusNote ErrorCode { get; init; }
+
+    /// <summary>The code for <see cref="Note"/>.</summary>
+    public StatusNote WarningCode { get; init; }
+
     public static bool IsNeededBy(ComponentSpec spec) => spec.IsReplicated || spec.Files.Count > 0 || ClusterVariables.KeysOf(spec).Count > 0;
 
     public bool IsFor(Assignment order) => Generation == order.Generation && SpecVersion == order.SpecVersion;

@@ -178,7 +178,10 @@ public enum FolderStage
 }
 
 /// <summary>The driver could not start it.</summary>
-public sealed record StartTrouble(string Reason, int Failures, long RetryAtMs);
+public sealed record StartTrouble(string Reason, int Failures, long RetryAtMs)
+{
+    public StatusNote Note { get; init; }
+}
 
 /// <summary>A lease that the leader granted to this node.</summary>
 public sealed record LeaseFacts(OrderMark Mark, long EndBootMs, long TtlMs)
@@ -192,6 +195,8 @@ public sealed record HealthFacts(long Run, bool Healthy, string Detail)
 {
     /// <summary>Whether the run was healthy at any time.</summary>
     public bool WasHealthy { get; init; } = Healthy;
+
+    public StatusNote Note { get; init; }
 }
 
 /// <summary>The agent's status of an instance.</summary>
@@ -199,8 +204,8 @@ public sealed record LocalStatus(long Generation, long SpecVersion, long Restart
 {
     public const int MaxDetail = 500;
 
-    public StatusNote Note => StatusNotes.Of(Detail);
+    public StatusNote Note { get; init; }
 
     /// <summary>Whether the cluster should hear of it at once. A changed detail of the same state can wait.</summary>
-    public bool IsTurnFrom(LocalStatus? former) => former is null || this with { Detail = "" } != former with { Detail = "" };
+    public bool IsTurnFrom(LocalStatus? former) => former is null || this with { Detail = former.Detail, Note = former.Note } != former;
 }

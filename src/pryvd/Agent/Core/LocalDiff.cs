@@ -34,7 +34,14 @@ public sealed record LocalStep(LocalAction Action, InstanceState? State, string 
 
     public static LocalStep Say(InstanceState state, string detail, long? wakeAtMs = null) => new(LocalAction.None, state, detail, wakeAtMs);
 
+    public static LocalStep Say(InstanceState state, StatusNote note) => Say(state, "").With(note);
+
+    /// <summary>The code for <see cref="Detail"/>, where other nodes or the CLI act on it.</summary>
+    public StatusNote Note { get; init; }
+
     public LocalStep With(LocalAction action) => this with { Action = action };
+
+    public LocalStep With(StatusNote note) => this with { Detail = note.Sentence(), Note = note };
 }
 
 /// <summary>
@@ -98,7 +105,7 @@ public static class LocalDiff
         if (facts.IsOfOrder(run) && run.SpecVersion == facts.Order!.RunVersion && Configuration(facts) is { } missing)
         {
             // It is to be restarted, and would not come back.
-            return missing.State is null ? missing : Running(facts, run, nowMs) with { Detail = $"{StatusNotes.NotAgain}{missing.Detail}" };
+            return missing.State is null ? missing : CannotRestart(Running(facts, run, nowMs), facts.Configuration!);
         }
 
         return !facts.IsOfOrder(run) || run.SpecVersion == facts.Order!.RunVersion || (Configuration(facts) is null && version.Stage == VersionStage.Ready)
@@ -107,16 +114,21 @@ public static class LocalDiff
     }
 
     /// <summary>What is wrong with the configuration of a run that is well.</summary>
-    private static LocalStep Noted(InstanceFacts facts, LocalStep step) => step is not { State: InstanceState.Healthy, Detail: "" } ? step : step with
+    private static LocalStep Noted(InstanceFacts facts, LocalStep step) => facts switch
     {
-        Detail = facts switch
-        {
-            { TellProblem.Length: > 0 } => facts.TellProblem,
-            { Configuration.Problem.Length: > 0 } => $"{StatusNotes.NotAgain}{facts.Configuration.Problem}",
-            { LastConfiguration.SpecVersion: > 0 and var made, Order: { Spec.Files.Count: > 0 } order } when made != order.SpecVersion => StatusNote.FilesAwaited.Sentence(),
-            { IsOutdated: true } => StatusNote.RestartAwaited.Sentence(),
-            _ => facts.Configuration?.Note ?? "",
-        },
+        _ when step is not { State: InstanceState.Healthy, Detail: "" } => step,
+        { TellProblem.Length: > 0 } => step with { Detail = facts.TellProblem },
+        { Configuration.Problem.Length: > 0 } => CannotRestart(step, facts.Configuration),
+        { LastConfiguration.SpecVersion: > 0 and var made, Order: { Spec.Files.Count: > 0 } order } when made != order.SpecVersion => step.With(StatusNote.FilesAwaited),
+        { IsOutdated: true } => step.With(StatusNote.RestartAwaited),
+        { Configuration: { } configuration } => step with { Detail = configuration.Note, Note = configuration.WarningCode },
+        _ => step,
+    };
+
+    private static LocalStep CannotRestart(LocalStep step, Configuration configuration) => step with
+    {
+        Detail = $"{StatusNotes.NotAgain}{configuration.Problem}",
+        Note = configuration.ErrorCode == StatusNote.None ? StatusNote.CannotRestart : configuration.ErrorCode,
     };
 
     /// <summary>The new version is made ready while the old one goes on.</summary>
@@ -125,16 +137,18 @@ public static class LocalDiff
         var asked = facts.Order!.RunVersion;
         var making = Configuration(facts) ?? Make(version, nowMs);
         var running = Running(facts, run, nowMs);
+        var hasFailedForGood = making.State == InstanceState.Failed && version is { Stage: VersionStage.Failed, RetryAtMs: null };
+        var note = hasFailedForGood && making.Note == StatusNote.None ? StatusNote.GivenUp : making.Note;
         var detail = making.State == InstanceState.Failed
-            ? $"version {asked} {(version is { Stage: VersionStage.Failed, RetryAtMs: null } ? StatusNotes.GivenUp : "cannot be made ready")}, version {run.SpecVersion} goes on: {making.Detail}"
+            ? $"version {asked} {(hasFailedForGood ? StatusNotes.GivenUp : "cannot be made ready")}, version {run.SpecVersion} goes on: {making.Detail}"
             : $"version {asked} is being made ready{(making.Detail.Length > 0 ? $": {making.Detail}" : "")}";
-        return running with { Action = running.Action == LocalAction.Stop ? LocalAction.Stop : making.Action, Detail = detail, WakeAtMs = Earlier(running.WakeAtMs, making.WakeAtMs) };
+        return running with { Action = running.Action == LocalAction.Stop ? LocalAction.Stop : making.Action, Detail = detail, Note = note, WakeAtMs = Earlier(running.WakeAtMs, making.WakeAtMs) };
     }
 
     /// <summary>A run that is well, but has data of people who have left, does not serve yet.</summary>
     private static LocalStep Running(InstanceFacts facts, DriverInstance run, long nowMs) => Present(facts, run, nowMs) is var step && (step.State != InstanceState.Healthy || !facts.HasFormerUsers) ? step
-        : facts.DeleteTrouble is { } trouble && nowMs < trouble.RetryAtMs ? LocalStep.Say(InstanceState.Unhealthy, $"{StatusNotes.HasFormerUsers}{trouble.Reason}", trouble.RetryAtMs)
-        : LocalStep.Say(InstanceState.Starting, StatusNotes.DeletesFormerUsers).With(facts.Deleting == run.Run ? LocalAction.None : LocalAction.DeleteFormerUsers);
+        : facts.DeleteTrouble is { } trouble && nowMs < trouble.RetryAtMs ? LocalStep.Say(InstanceState.Unhealthy, $"{StatusNotes.HasFormerUsers}{trouble.Reason}", trouble.RetryAtMs) with { Note = StatusNote.RemovedUsersRemain }
+        : LocalStep.Say(InstanceState.Starting, StatusNote.DeletingRemovedUsers).With(facts.Deleting == run.Run ? LocalAction.None : LocalAction.DeleteFormerUsers);
 
     private static LocalStep Present(InstanceFacts facts, DriverInstance run, long nowMs)
     {
@@ -158,7 +172,7 @@ public static class LocalDiff
 
         if (WasSaid(facts, run))
         {
-            return LocalStep.Say(facts.Recorded!.State, facts.Recorded.Detail);
+            return LocalStep.Say(facts.Recorded!.State, facts.Recorded.Detail) with { Note = facts.Recorded.Note };
         }
 
         var settledAt = run.StartedBootMs + SettleMs;
@@ -171,15 +185,15 @@ public static class LocalDiff
     private static LocalStep Verified(InstanceFacts facts, DriverInstance run) => facts switch
     {
         { Verified: { } result } when result.Run == run.Run => result.Healthy
-            ? LocalStep.Say(InstanceState.Healthy, StatusNote.Verified.Sentence())
+            ? LocalStep.Say(InstanceState.Healthy, StatusNote.Verified)
             : LocalStep.Say(InstanceState.Unhealthy, $"its version was not verified: {result.Detail}"),
-        { Recorded: { Note: StatusNote.Verified } recorded } when recorded.SpecVersion == run.SpecVersion => LocalStep.Say(InstanceState.Healthy, StatusNote.Verified.Sentence()),
+        { Recorded: { Note: StatusNote.Verified } recorded } when recorded.SpecVersion == run.SpecVersion => LocalStep.Say(InstanceState.Healthy, StatusNote.Verified),
         _ => LocalStep.Say(InstanceState.Healthy, "its version is being verified").With(facts.Verifying == run.Run || facts.Configuration is null ? LocalAction.None : LocalAction.Verify),
     };
 
     /// <summary>So many failures in a row as its checks allow are as good as a crash.</summary>
     private static LocalStep Checked(RestartPolicy policy, HealthFacts health) => health.Healthy
-        ? LocalStep.Say(InstanceState.Healthy, health.Detail)
+        ? LocalStep.Say(InstanceState.Healthy, health.Detail) with { Note = health.Note }
         : LocalStep.Say(InstanceState.Unhealthy, health.Detail) with { Action = policy.Unhealthy ? LocalAction.Stop : LocalAction.None, Run = health.Run };
 
     /// <summary>A run that was found again is as it was, until its checks have spoken.</summary>
@@ -192,7 +206,7 @@ public static class LocalDiff
     {
         if (IsDone(facts))
         {
-            return LocalStep.Say(InstanceState.Stopped, StatusNote.Done.Sentence());
+            return LocalStep.Say(InstanceState.Stopped, StatusNote.Done);
         }
 
         if (HasGivenUp(facts, order))
@@ -209,7 +223,7 @@ public static class LocalDiff
             ?? RoleDiff.BeforeStart(facts)
             ?? (nowMs >= facts.Folder.LookAtMs ? LocalStep.Wait.With(LocalAction.MakeFolder) : null)
             ?? (facts.Crashes.IsLoop ? LocalStep.Say(InstanceState.CrashLoop, EndText(facts)) : LocalStep.Say(InstanceState.Starting, "")).With(LocalAction.Start);
-        return step is { State: not null, Detail: "" } ? step with { Detail = LastFailure(facts) } : step;
+        return step is { State: not null, Detail: "" } ? step with { Detail = LastFailure(facts), Note = facts.Trouble?.Note ?? StatusNote.None } : step;
     }
 
     /// <summary>It was to run once, and has. What the driver does not know any more is in the cluster's record.</summary>
@@ -238,7 +252,7 @@ public static class LocalDiff
     private static LocalStep? Configuration(InstanceFacts facts) => facts.Configuration switch
     {
         null => LocalStep.Wait,
-        { Problem.Length: > 0 } configuration => LocalStep.Say(InstanceState.Failed, configuration.Problem),
+        { Problem.Length: > 0 } configuration => LocalStep.Say(InstanceState.Failed, configuration.Problem) with { Note = configuration.ErrorCode },
         _ => null,
     };
 
@@ -249,7 +263,7 @@ public static class LocalDiff
         VersionStage.Making => LocalStep.Wait,
         VersionStage.Fetching => LocalStep.Say(InstanceState.Fetching, ""),
         VersionStage.Preparing => LocalStep.Say(InstanceState.Preparing, ""),
-        VersionStage.Releasing => LocalStep.Say(InstanceState.Preparing, StatusNotes.Releasing),
+        VersionStage.Releasing => LocalStep.Say(InstanceState.Preparing, StatusNote.Releasing),
         VersionStage.Failed when version.RetryAtMs is not { } retryAt || nowMs < retryAt => LocalStep.Say(InstanceState.Failed, version.Reason, version.RetryAtMs),
         _ => LocalStep.Wait.With(LocalAction.MakeVersion),
     };
@@ -261,7 +275,7 @@ public static class LocalDiff
             return LocalStep.Say(facts.Crashes.IsLoop ? InstanceState.CrashLoop : InstanceState.Backoff, EndText(facts), facts.Crashes.NextAtMs);
         }
 
-        return facts.Trouble is { } trouble && nowMs < trouble.RetryAtMs ? LocalStep.Say(InstanceState.Failed, trouble.Reason, trouble.RetryAtMs) : null;
+        return facts.Trouble is { } trouble && nowMs < trouble.RetryAtMs ? LocalStep.Say(InstanceState.Failed, trouble.Reason, trouble.RetryAtMs) with { Note = trouble.Note } : null;
     }
 
     /// <summary>What a leased instance waits for before it can start, or become the primary; null for nothing.</summary>

@@ -20,7 +20,7 @@ public static class MachineEnd
     {
         if (facts.IsIdle)
         {
-            return LocalStep.Say(InstanceState.Stopped, LocalDiff.IsDone(facts) ? StatusNote.Done.Sentence() : Reason);
+            return LocalDiff.IsDone(facts) ? LocalStep.Say(InstanceState.Stopped, StatusNote.Done) : LocalStep.Say(InstanceState.Stopped, Reason);
         }
 
         var next = facts.Alive.FirstOrDefault(run => !facts.Asked.Contains(run.Run));

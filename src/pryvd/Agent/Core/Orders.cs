@@ -22,12 +22,18 @@ public sealed record Orders(
     public static readonly Orders None = new(
         default, LogIndex.Zero, false, ImmutableSortedDictionary<InstanceId, Assignment>.Empty, ImmutableSortedDictionary<InstanceId, InstanceStatus>.Empty, 0);
 
+    /// <summary>Whether the cluster records the code of a status, which it does from command set 5 on.</summary>
+    public bool RecordsNotes { get; init; }
+
     public static Orders Of(ClusterState state, NodeId self, Epoch epoch, LogIndex applied)
     {
         var mine = state.Running.Assignments.On(self).SelectMany(ProgramsOf).ToImmutableSortedDictionary(a => a.Instance, a => a);
         var recorded = mine.Values.Where(a => !a.IsRelease).Select(a => (a.Instance, Status: state.Running.StatusOf(a.Whole ?? a))).Where(item => item.Status is not null).ToImmutableSortedDictionary(item => item.Instance, item => WholeFacts.OfPart(item.Status!, mine[item.Instance]));
         var longest = HealthTiming.WaitFor(HealthTiming.Of(state).LongestLease + TimeSpan.FromMilliseconds(state.Running.Graces.GetValueOrDefault(self)));
-        return new Orders(epoch, applied, state.Nodes.Find(self) is { IsGone: false }, mine, recorded, (long)longest.TotalMilliseconds);
+        return new Orders(epoch, applied, state.Nodes.Find(self) is { IsGone: false }, mine, recorded, (long)longest.TotalMilliseconds)
+        {
+            RecordsNotes = state.Cluster?.ClusterVersion >= Commands.CommandVersions.Fifth,
+        };
     }
 
     /// <summary>All that its node runs for an instance.</summary>

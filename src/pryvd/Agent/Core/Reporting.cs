@@ -59,7 +59,7 @@ public sealed record Reporting(long Sequence, bool IsUnderWay, long SentAtMs, lo
     /// <param name="applied">Index of the orders that are obeyed.</param>
     /// <param name="isListed">What runs is known, so that the ends of leases can be told.</param>
     /// <param name="all">All instances.</param>
-    public AgentReport Message(AgentSelf self, NodeMeasure measure, LogIndex applied, bool isListed, IEnumerable<InstanceFacts> all)
+    public AgentReport Message(AgentSelf self, NodeMeasure measure, Orders orders, bool isListed, IEnumerable<InstanceFacts> all)
     {
         var report = new AgentReport
         {
@@ -68,7 +68,7 @@ public sealed record Reporting(long Sequence, bool IsUnderWay, long SentAtMs, lo
             Sequence = Sequence,
             Capacity = new Capacity { CpuMillis = measure.CpuMillis, MemoryMb = measure.MemoryMb, DiskFreeMb = measure.DiskFreeMb },
             Score = measure.Score,
-            Applied = applied.Value,
+            Applied = orders.Applied.Value,
             Stopping = IsStopping,
             MachineEnds = IsMachineEnding,
         };
@@ -77,7 +77,7 @@ public sealed record Reporting(long Sequence, bool IsUnderWay, long SentAtMs, lo
         report.Homes.Add(measure.Homes.Instances.Where(_ => report.HomesMark != HomesTold).Select(home => new HomeRecord { Component = home.Component, Ordinal = home.Number }));
         report.Positions.Add(all.Where(f => f is { Order: not null, Position: not null }).Select(Position));
         var ours = all.Where(f => f.Order is not null).ToList();
-        report.Statuses.Add(ours.Where(IsNews).Take(MostStatuses).Select(Record));
+        report.Statuses.Add(ours.Select(facts => orders.RecordsNotes ? facts : WithLegacyStatus(facts)).Where(IsNews).Take(MostStatuses).Select(Record));
         report.Claims.Add(ours.Where(facts => IsClaimed(facts, isListed)).Select(facts => Claim(facts, isListed)));
         return report;
     }
@@ -92,7 +92,7 @@ public sealed record Reporting(long Sequence, bool IsUnderWay, long SentAtMs, lo
     /// <summary>Where nothing is recorded, everybody takes for granted that it is pending, and that nothing of it runs. A run of a former order may.</summary>
     private static bool IsNews(InstanceFacts facts) => facts.Status is { } status && (facts.Recorded is { } recorded
         ? status.State != recorded.State || status.Detail != recorded.Detail || status.SpecVersion != recorded.SpecVersion
-            || status.Restart != recorded.Restart || (status.HomeMade && !facts.Order!.HomeMade)
+            || status.Note != recorded.ReportedNote || status.Restart != recorded.Restart || (status.HomeMade && !facts.Order!.HomeMade)
         : status.State != InstanceState.Pending || !facts.IsIdle || (status.HomeMade && !facts.Order!.HomeMade));
 
     private static StatusRecord Record(InstanceFacts facts) => new()
@@ -104,8 +104,21 @@ public sealed record Reporting(long Sequence, bool IsUnderWay, long SentAtMs, lo
         Restart = facts.Status.Restart,
         State = Words(facts.Status.State),
         Detail = facts.Status.Detail,
+        Note = facts.Status.Note.WordOrEmpty(),
         HomeMade = facts.Status.HomeMade,
     };
+
+    /// <summary>Until 0.6: a cluster that may have nodes of 0.4 gets the note as the phrase that those nodes search for.</summary>
+    private static InstanceFacts WithLegacyStatus(InstanceFacts facts)
+    {
+        if (facts.Status is not { Note: not StatusNote.None } status)
+        {
+            return facts;
+        }
+
+        var detail = Model.Clip.To(LegacyStatusText.Encode(status.Detail), LocalStatus.MaxDetail);
+        return facts with { Status = status with { Detail = detail, Note = StatusNote.None } };
+    }
 
     private static PositionReport Position(InstanceFacts facts)
     {

@@ -59,6 +59,7 @@ internal static class WholeFacts
         {
             State = status.State == InstanceState.GaveUp && (detail.Length == 0 || detail.StartsWith(Waits, StringComparison.Ordinal)) ? InstanceState.Starting : status.State,
             Detail = detail,
+            ReportedNote = detail == status.Detail ? status.ReportedNote : StatusNote.None,
             SpecVersion = status.SpecVersion == whole.RunVersion ? order.RunVersion : status.SpecVersion,
             Whole = status,
         };
@@ -91,7 +92,7 @@ internal static class WholeFacts
             Alive = [.. whole.Alive, .. former.SelectMany(facts => facts.Alive)],
             Starting = whole.Starting ?? former.Select(facts => facts.Starting).FirstOrDefault(run => run is not null),
             LeaseAskedMs = Math.Max(whole.LeaseAskedMs, former.Max(facts => facts.LeaseAskedMs)),
-            Status = whole.Status is { State: InstanceState.Stopped } status ? status with { State = InstanceState.Starting, Detail = LocalDiff.FormerEnds } : whole.Status,
+            Status = whole.Status is { State: InstanceState.Stopped } status ? status with { State = InstanceState.Starting, Detail = LocalDiff.FormerEnds, Note = StatusNote.None } : whole.Status,
         };
     }
 
@@ -122,11 +123,20 @@ internal static class WholeFacts
             SpecVersion = parts.Where(part => part.Status!.SpecVersion != part.Order!.RunVersion).Select(part => part.Status!.SpecVersion).DefaultIfEmpty(parts[0].Order!.Whole!.RunVersion).Min(),
             Restart = parts.Min(part => part.Status!.Restart),
             HomeMade = parts.Exists(part => part.Status!.HomeMade),
+            Note = isDone ? StatusNote.Done : NoteOf([.. running.Select(part => part.Status!)]),
             Detail = isDone ? StatusNote.Done.Sentence()
                 : worst.State == InstanceState.Healthy
                 ? running.Select(part => part.Status!.Detail).FirstOrDefault(detail => detail.Length > 0) ?? ""
                 : Model.Clip.To(string.Join(Between, running.Where(part => part.Status!.State != InstanceState.Healthy).Select(Words)), LocalStatus.MaxDetail),
         };
+    }
+
+    /// <summary>Returns the note of the first part that the instance's detail mentions.</summary>
+    private static StatusNote NoteOf(List<LocalStatus> parts)
+    {
+        var unhealthy = parts.FindAll(part => part.State != InstanceState.Healthy);
+        var noted = unhealthy.Count == 0 ? parts.Find(part => part.Detail.Length > 0) : unhealthy.Find(part => part.Note != StatusNote.None);
+        return noted?.Note ?? StatusNote.None;
     }
 
     private static string Words(InstanceFacts part) => part.Status! is { Detail.Length: > 0 } status ? $"{part.Instance.Part}: {status.Detail}" : $"{part.Instance.Part} is {part.Status!.State.Word().Replace('_', ' ')}";

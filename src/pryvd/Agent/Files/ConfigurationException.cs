@@ -8,4 +8,7 @@ internal sealed class ConfigurationException(string message) : Exception(message
 
     /// <summary>It took too long, perhaps only because the machine is busy.</summary>
     public bool IsSlow { get; init; }
+
+    /// <summary>The template exceeds a limit of the renderer, so it fails again whatever variables are set.</summary>
+    public bool ExceedsLimit { get; init; }
 }

@@ -59,6 +59,7 @@ internal sealed class Reading(Assignment order, ClusterFacts facts, OpenedSecret
     {
         var (values, problem) = await ValuesAsync(cancel).ConfigureAwait(false);
         var note = "";
+        var (errorCode, warningCode) = (StatusNote.None, StatusNote.None);
         var contents = new List<(FileSpec File, string Content)>();
         foreach (var file in order.Spec.Files)
         {
@@ -73,13 +74,24 @@ internal sealed class Reading(Assignment order, ClusterFacts facts, OpenedSecret
                 var isSlow = failure is ConfigurationException { IsSlow: true };
                 _slowAt = isSlow ? Stopwatch.GetTimestamp() : _slowAt;
                 MayRetry |= isSlow || failure is not ConfigurationException;
+                var exceedsLimit = failure is ConfigurationException { ExceedsLimit: true };
                 if (folder.Read(order, file) is { } former)
                 {
+                    if (note.Length == 0)
+                    {
+                        warningCode = exceedsLimit ? StatusNote.TemplateRefused : StatusNote.FormerFile;
+                    }
+
                     note = note.Length > 0 ? note : $"file {file.Path} {StatusNotes.FormerFile}: {failure.Message}";
                     contents.Add((file, former));
                 }
                 else
                 {
+                    if (problem.Length == 0 && exceedsLimit)
+                    {
+                        errorCode = StatusNote.TemplateRefused;
+                    }
+
                     problem = problem.Length > 0 ? problem
                         : isSlow ? $"file {file.Path} is not made yet: {failure.Message}, and is tried again every {PauseOfSlow.TotalSeconds} s"
                         : $"file {file.Path} could not be made: {failure.Message}";
@@ -87,7 +99,7 @@ internal sealed class Reading(Assignment order, ClusterFacts facts, OpenedSecret
             }
         }
 
-        return new Configuration { Generation = order.Generation, SpecVersion = order.SpecVersion, Values = values, Secrets = Secrets.Any() ? OpenSecrets() : Configuration.None.Secrets, Problem = problem, Note = note, Marks = Marks(contents), Role = _role };
+        return new Configuration { Generation = order.Generation, SpecVersion = order.SpecVersion, Values = values, Secrets = Secrets.Any() ? OpenSecrets() : Configuration.None.Secrets, Problem = problem, ErrorCode = errorCode, Note = note, WarningCode = warningCode, Marks = Marks(contents), Role = _role };
     }
 
     /// <summary>The values of the variables that the spec names, and what is wrong with the first that has none.</summary>

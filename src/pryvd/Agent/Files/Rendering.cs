@@ -56,9 +56,12 @@ internal static partial class Rendering
         catch (Exception failure) when (failure is not OperationCanceledException)
         {
             // Filters fail in many ways, and each is the template's fault.
-            throw new ConfigurationException(Cause(template, failure));
+            throw new ConfigurationException(Cause(template, failure)) { ExceedsLimit = ExceedsLimit(failure) };
         }
     }
+
+    /// <summary>The template library has no exception type for its limits, only a common start of the message.</summary>
+    private static bool ExceedsLimit(Exception failure) => failure.Message.StartsWith(OverLimit, StringComparison.Ordinal);
 
     private static string Cause(string template, Exception failure) => failure switch
     {
@@ -67,7 +70,7 @@ internal static partial class Rendering
         FluidException when Named().Match(failure.Message) is { Success: true } name => IsWritten(template, name.Groups[2].Value)
             ? At(template, name.Groups[2].Value, $"there is no {name.Groups[1].Value} '{name.Groups[2].Value}'")
             : Unwritten(template),
-        _ when failure.Message.StartsWith(OverLimit, StringComparison.Ordinal) => StatusNotes.TemplateRefused + failure.Message,
+        _ when ExceedsLimit(failure) => StatusNotes.TemplateRefused + failure.Message,
         ConfigurationException { Name: { } name } => IsWritten(template, name) ? At(template, name, failure.Message) : Unwritten(template),
         // The library may quote a value, which may be a secret. What stands in the template is none.
         _ => Quote().Replace(failure.Message, quote => template.Contains(quote.Groups[1].Value, StringComparison.Ordinal) ? quote.Value : "'...'"),

@@ -272,7 +272,7 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         if (await TakenPorts.OfAsync(order, _stop).ConfigureAwait(false) is { } taken)
         {
-            await _answer(new AgentEvent.StartFailed(order.Instance, order.Run, taken)).ConfigureAwait(false);
+            await _answer(new AgentEvent.StartFailed(order.Instance, order.Run, taken, StatusNote.PortTaken)).ConfigureAwait(false);
             return;
         }
 

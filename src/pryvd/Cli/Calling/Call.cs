@@ -34,6 +34,9 @@ internal sealed class Call : IDisposable
 
     public CliParts? Parts => _kit.Parts;
 
+    /// <summary>Whether errors are also printed as JSON. Unlike <see cref="Output"/>, this accepts an invalid format, which may be the error.</summary>
+    public bool WantsJsonErrors => Text(_kit.Output, "PRYVD_OUTPUT") == "json";
+
     public Output Output => field ??= new Output(Terminal, IsJson);
 
     /// <summary>Opened at its first use, so that wrong usage never reaches the daemon, and again when its way over ssh was cut.</summary>

@@ -30,7 +30,7 @@ internal static class Failure
         OfflineSnapshotException or StartupException or ResticException or WorkException or GuardException => CliException.Failed(e.Message),
         IOException { HResult: BrokenPipe } => new CliException(ExitCode.Done, ""),
         IOException or UnauthorizedAccessException => CliException.Failed(e.Message),
-        _ => CliException.Failed($"pryvd met a fault of its own ({e.GetType().Name}): {e.Message}", "this is a bug; please report it with the command that you gave"),
+        _ => CliException.Failed($"pryvd met a fault of its own ({e.GetType().Name}): {e.Message}", "this is a bug; please report it with the command that you gave").WithCode(ErrorCodes.Internal),
     };
 
     /// <summary>Also looks at the socket, or asks the daemon, when the status alone does not explain the failure.</summary>
@@ -44,26 +44,49 @@ internal static class Failure
         return failure.StatusCode switch
         {
             _ when LostCall.Is(failure) && connection.Host is { } host => CliException.Failed(
-                $"The daemon on {host} does not answer, or the connection to it was lost.", $"see whether 'ssh {host} pryvd status' works; the user there must be root or in the group pryvd"),
+                $"The daemon on {host} does not answer, or the connection to it was lost.", $"see whether 'ssh {host} pryvd status' works; the user there must be root or in the group pryvd").WithCode(ErrorCodes.DaemonUnreachable),
             _ when LostCall.Is(failure) => OfSocket(connection.Socket, connection.Probe()),
             StatusCode.DeadlineExceeded => await OfDeadline(connection, stop),
             _ => OfStatus(failure),
         };
     }
 
-    private static CliException OfStatus(RpcException e) => e.StatusCode switch
+    private static CliException OfStatus(RpcException e)
+    {
+        var error = DescribeStatus(e);
+        return e.StatusCode switch
+        {
+            StatusCode.InvalidArgument => error.WithCode(ErrorCodes.InvalidArgument),
+            StatusCode.PermissionDenied => error.WithCode(ErrorCodes.PermissionDenied),
+            StatusCode.DeadlineExceeded => error.WithCode(ErrorCodes.Timeout),
+            StatusCode.Unimplemented => error.WithCode(ErrorCodes.VersionMismatch),
+            _ => error,
+        };
+    }
+
+    /// <summary>gRPC answers a call that the local daemon lacks with no text, or with "Method is unimplemented." or the like.</summary>
+    private static bool IsFromGrpcItself(Status status) => status.Detail.Length == 0 || status.Detail.EndsWith("is unimplemented.", StringComparison.Ordinal);
+
+    private static CliException DescribeStatus(RpcException e) => e.StatusCode switch
     {
         StatusCode.Unavailable => new CliException(ExitCode.NoLeader, e.Status.Detail, NoLeaderHint),
         StatusCode.NotFound => new CliException(ExitCode.NotFound, e.Status.Detail),
         StatusCode.Aborted or StatusCode.AlreadyExists or StatusCode.FailedPrecondition => new CliException(ExitCode.Conflict, e.Status.Detail),
-        StatusCode.Unimplemented when e.Status.Detail.StartsWith("The leader", StringComparison.Ordinal) => CliException.Failed(e.Status.Detail, "upgrade all nodes, then give the command again"),
+        StatusCode.Unimplemented when !IsFromGrpcItself(e.Status) => CliException.Failed(e.Status.Detail, "upgrade all nodes, then give the command again"),
         StatusCode.Unimplemented => CliException.Failed("The daemon does not know this command; it is older than this program.", "restart it with this version"),
         StatusCode.PermissionDenied => CliException.Failed(e.Status.Detail),
         StatusCode.DeadlineExceeded => CliException.Failed("There was no answer in time.", "allow more with --timeout"),
         _ => CliException.Failed(e.Status.Detail is { Length: > 0 } detail ? detail : $"The daemon answered {e.StatusCode}."),
     };
 
-    private static CliException OfSocket(string socket, SocketError? error) => error switch
+    private static CliException OfSocket(string socket, SocketError? error) => DescribeSocket(socket, error).WithCode(error switch
+    {
+        null => ErrorCodes.OutcomeUnknown,
+        SocketError.AccessDenied => ErrorCodes.PermissionDenied,
+        _ => ErrorCodes.DaemonUnreachable,
+    });
+
+    private static CliException DescribeSocket(string socket, SocketError? error) => error switch
     {
         { } when !OperatingSystem.IsLinux() => CliException.Failed(
             $"No cluster answers at {socket}, and this machine can have no daemon of its own.",
@@ -95,12 +118,12 @@ internal static class Failure
             var options = new CallOptions(deadline: TimeProvider.System.GetUtcNow().UtcDateTime + _probeTimeout, cancellationToken: stop);
             var status = await connection.Cluster.GetStatusAsync(new StatusRequest(), options);
             return status.Quorum && status.Leader != ""
-                ? CliException.Failed("There was no answer in time, though there is a leader and a quorum.", "allow more with --timeout")
+                ? CliException.Failed("There was no answer in time, though there is a leader and a quorum.", "allow more with --timeout").WithCode(ErrorCodes.Timeout)
                 : new CliException(ExitCode.NoLeader, "There was no answer in time: this node knows of no leader with a quorum.", NoLeaderHint);
         }
         catch (RpcException)
         {
-            return CliException.Failed("There was no answer in time; the daemon does not tell its status either.", "see 'journalctl -u pryvd', or allow more with --timeout");
+            return CliException.Failed("There was no answer in time; the daemon does not tell its status either.", "see 'journalctl -u pryvd', or allow more with --timeout").WithCode(ErrorCodes.Timeout);
         }
     }
 

@@ -61,9 +61,9 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
     /// <summary>Takes out of a plan what only waits for these.</summary>
     public PlanComponentsReply Without(PlanComponentsReply plan)
     {
-        foreach (var wait in plan.Waits.Where(wait => wait.Instance.StartsWith($"{Component}/", StringComparison.Ordinal) && wait.Reason.StartsWith("not set for it", StringComparison.Ordinal)).ToList())
+        foreach (var wait in plan.Waits.Where(wait => wait.Instance.StartsWith($"{Component}/", StringComparison.Ordinal) && wait.UnsetVariables.Count > 0).ToList())
         {
-            if (wait.Reason.Split(": ")[1].Split("; ")[0].Split(", ").All(Values.ContainsKey))
+            if (wait.UnsetVariables.All(Values.ContainsKey))
             {
                 plan.Waits.Remove(wait);
             }

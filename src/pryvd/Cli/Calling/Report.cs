@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Pryvd.Cli.Printing;
 
 namespace Pryvd.Cli.Calling;
@@ -5,7 +6,7 @@ namespace Pryvd.Cli.Calling;
 /// <summary>Prints on stderr what went wrong.</summary>
 internal static class Report
 {
-    public static int Failure(Terminal terminal, CliException failure)
+    public static int Failure(Terminal terminal, CliException failure, bool withJson = false)
     {
         if (failure.Message != "")
         {
@@ -16,6 +17,13 @@ internal static class Report
         if (failure.Hint is { } hint)
         {
             terminal.Error.WriteLine("hint: " + Visible.Of(hint));
+        }
+
+        if (withJson && failure.Message != "")
+        {
+            // The lines above stay as they were before 0.5, and standard output has only results.
+            var error = new JsonObject { ["code"] = failure.Code, ["message"] = failure.Message, ["hint"] = failure.Hint };
+            terminal.Error.WriteLine(JsonText.Line(new JsonObject { ["error"] = error }));
         }
 
         return failure.ExitCode;

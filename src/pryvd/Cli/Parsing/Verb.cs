@@ -31,7 +31,7 @@ internal sealed class Verb(string name, string description, params string[] exam
             }
             catch (Exception e)
             {
-                return Report.Failure(kit.Terminal, await call.Explain(e));
+                return Report.Failure(kit.Terminal, await call.Explain(e), call.WantsJsonErrors);
             }
         });
         return this;

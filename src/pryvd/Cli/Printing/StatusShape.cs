@@ -30,6 +30,17 @@ internal static class StatusShape
         ["timing"] = Timing(status.Timing),
         ["backups"] = JsonText.OrNull(status.Backups),
         ["outages"] = JsonText.Array(status.Outages, outage => JsonValue.Create(outage)),
+        ["alerts"] = JsonText.Array(status.Needs, Alert),
+    };
+
+    private static JsonObject Alert(Need alert) => new()
+    {
+        ["code"] = JsonText.OrNull(alert.Code),
+        ["kind"] = alert.Kind,
+        ["subject"] = JsonText.OrNull(alert.Subject),
+        ["text"] = alert.Text,
+        ["outage"] = alert.Outage,
+        ["transient"] = alert.Passing,
     };
 
     private static JsonObject? Timing(Timing? timing) => timing is null ? null : new JsonObject

@@ -27,7 +27,7 @@ internal static class ComponentPlan
             }
             catch (Exception e)
             {
-                Report.Failure(kit.Terminal, await call.Explain(e));
+                Report.Failure(kit.Terminal, await call.Explain(e), call.WantsJsonErrors);
                 return Error;
             }
         });

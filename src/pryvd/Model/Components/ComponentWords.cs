@@ -7,6 +7,8 @@ public static class ComponentWords
 
     public static string Word(this StatusNote note) => Of<StatusNote>.All[(int)note];
 
+    public static string WordOrEmpty(this StatusNote note) => note == StatusNote.None ? "" : note.Word();
+
     public static string Word(this UpdateStage stage) => Of<UpdateStage>.All[(int)stage];
 
     public static string Word(this UpdateStanding standing) => Of<UpdateStanding>.All[(int)standing];

@@ -43,7 +43,10 @@ public enum InstanceState
 public sealed record InstanceStatus(
     InstanceId Instance, NodeId Node, long Generation, long SpecVersion, long Restart, InstanceState State, string Detail, long SinceMs, LogIndex Changed)
 {
-    public StatusNote Note => StatusNotes.Of(Detail);
+    /// <summary>The code that the node reported with the detail. Nodes report none before command set 5.</summary>
+    public StatusNote ReportedNote { get; init; }
+
+    public StatusNote Note => ReportedNote == StatusNote.None ? LegacyStatusText.Decode(Detail) : ReportedNote;
 
     /// <summary>The status of the instance, where this is what it says of one of its parts.</summary>
     public InstanceStatus? Whole { get; init; }

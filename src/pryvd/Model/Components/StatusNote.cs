@@ -34,4 +34,13 @@ public enum StatusNote
 
     /// <summary>Another program of the machine listens on a port that the cluster chose for it. It gets another one.</summary>
     PortTaken,
+
+    /// <summary>The instance is healthy, but its configuration is incomplete, so it could not start again after a stop.</summary>
+    CannotRestart,
+
+    /// <summary>The instance deletes the data of removed users before it serves data that was restored from a copy.</summary>
+    DeletingRemovedUsers,
+
+    /// <summary>The instance does not serve, because deleting the data of removed users failed.</summary>
+    RemovedUsersRemain,
 }

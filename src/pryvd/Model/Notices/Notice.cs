@@ -1,13 +1,14 @@
 namespace Pryvd.Model.Notices;
 
 /// <summary>Something that people should know now, as status says it. Messages, figures and the dashboard have the same list.</summary>
-/// <param name="Kind">Of what.</param>
 /// <param name="Subject">Type and name of the thing itself, such as <c>node/n1</c> or <c>instance/web/0</c>.</param>
 /// <param name="Text">A whole sentence or more.</param>
-public sealed record Notice(NoticeKind Kind, string Subject, string Text)
+public sealed record Notice(AlertCode Code, string Subject, string Text)
 {
     /// <summary>The longest that records keep.</summary>
     public const int MaxKey = 300;
+
+    public NoticeKind Kind => Code.Kind;
 
     /// <summary>Something does not serve.</summary>
     public bool IsOutage { get; init; }

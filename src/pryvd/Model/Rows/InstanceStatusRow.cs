@@ -22,7 +22,10 @@ public static class InstanceStatusRow
         row.Choice<InstanceState>("state"),
         row.Text("detail"),
         row.Number("since_ms"),
-        row.Index("changed")));
+        row.Index("changed"))
+    {
+        ReportedNote = row.Has("note") ? row.Choice<StatusNote>("note") : StatusNote.None,
+    });
 
     private static CanonicalJson Fields(InstanceStatus item) => new CanonicalJson()
         .Text("instance", item.Instance.ToString())
@@ -31,5 +34,6 @@ public static class InstanceStatusRow
         .Number("spec_version", item.SpecVersion)
         .Number("restart", item.Restart)
         .Text("state", item.State.Word())
-        .Text("detail", item.Detail);
+        .Text("detail", item.Detail)
+        .OptionalText("note", item.ReportedNote.WordOrEmpty());
 }

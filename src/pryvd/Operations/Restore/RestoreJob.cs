@@ -145,7 +145,7 @@ public static class RestoreJob
 
         var isBad = held.Wanted && input.HasTold(held) && status?.State is InstanceState.CrashLoop or InstanceState.DataLost;
         return input.HasTold(held) && (input.State.Running.IsServing(held) || RunOnce.IsDone(held, status)) ? Check(job, input, held, $"{held.Instance} runs with the data of {NameOf(job)}; {former}")
-            : isBad || (input.Waited > StartPatience && status?.Detail != StatusNotes.DeletesFormerUsers) ? GoBack(job, $"it did not run well with the data of {NameOf(job)} ({status?.Detail ?? "its node says nothing"})")
+            : isBad || (input.Waited > StartPatience && status?.Note != StatusNote.DeletingRemovedUsers) ? GoBack(job, $"it did not run well with the data of {NameOf(job)} ({status?.Detail ?? "its node says nothing"})")
             : StepResult.Wait($"waits until {held.Instance} is healthy with it");
     });
 

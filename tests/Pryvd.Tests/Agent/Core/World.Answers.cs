@@ -126,7 +126,13 @@ internal sealed partial class World
             var instance = new InstanceId(status.Component, status.Ordinal);
             var state = Enum.Parse<InstanceState>(status.State.Replace("_", "", StringComparison.Ordinal), ignoreCase: true);
             _recorded[instance] = new InstanceStatus(
-                instance, Self, status.Generation, status.SpecVersion, status.Restart, state, status.Detail, Now, new LogIndex(++Applied));
+                instance, Self, status.Generation, status.SpecVersion, status.Restart, state, status.Detail, Now, new LogIndex(++Applied))
+            {
+                ReportedNote = status.Note.Length > 0 ? Pryvd.Leader.ReportReader.NoteOf(status) : StatusNote.None,
+            };
+
+            // Whatever the agent reports, a node of 0.4 must read the same note from the legacy wording.
+            Assert.Equal(LegacyStatusText.Decode(LegacyStatusText.Encode(status.Detail)), _recorded[instance].Note);
             if (status.HomeMade && _orders.TryGetValue(instance, out var order) && order.Generation == status.Generation)
             {
                 _orders[instance] = order with { HomeMade = true };

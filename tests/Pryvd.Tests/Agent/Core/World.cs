@@ -160,7 +160,10 @@ internal sealed partial class World
         true,
         _orders.Values.SelectMany(Pryvd.Agent.Core.Orders.ProgramsOf).ToImmutableSortedDictionary(a => a.Instance, a => a),
         _orders.Values.SelectMany(PartOrders.Of).Where(a => _recorded.TryGetValue(a.Instance.Whole, out var status) && status.Generation == a.Generation).ToImmutableSortedDictionary(a => a.Instance, a => WholeFacts.OfPart(_recorded[a.Instance.Whole], a)),
-        LongestLeaseMs);
+        LongestLeaseMs)
+    {
+        RecordsNotes = true,
+    };
 
     public void Hear(AgentEvent happened)
     {

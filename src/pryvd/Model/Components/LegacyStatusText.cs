@@ -1,0 +1,88 @@
+namespace Pryvd.Model.Components;
+
+/// <summary>
+/// Before command set 5, a status had no code, and nodes searched its detail for fixed phrases. This class is the only place that
+/// knows those phrases. They are part of the stored format of 0.1 to 0.4 and must never change.
+/// </summary>
+public static class LegacyStatusText
+{
+    private const string OutdatedFile = "could not be made anew, and stays as it was";
+    private const string TemplateLimit = "its template does more than it may: ";
+    private const string CannotRestart = "it could not be started again: ";
+    private const string Releasing = "its hook release runs";
+    private const string DeletingUsers = "it deletes the data of people who have left";
+    private const string UsersRemain = "it has data of people who have left, which must go first: ";
+    private const string VersionFailed = "is given up";
+    private const string PortTaken = "was chosen by the cluster, and is taken by";
+
+    private static readonly (string Current, string Legacy)[] Phrases =
+    [
+        (StatusNotes.FormerFile, OutdatedFile),
+        (StatusNotes.TemplateRefused, TemplateLimit),
+        (StatusNotes.NotAgain, CannotRestart),
+        (StatusNotes.Releasing, Releasing),
+        (StatusNotes.DeletesFormerUsers, DeletingUsers),
+        (StatusNotes.HasFormerUsers, UsersRemain),
+        (StatusNotes.GivenUp, VersionFailed),
+        (StatusNotes.PortTaken, PortTaken),
+    ];
+
+    /// <summary>Rewrites a detail so that nodes of 0.4 recognize its note.</summary>
+    public static string Encode(string detail)
+    {
+        foreach (var (current, legacy) in Phrases)
+        {
+            detail = detail.Replace(current, legacy, StringComparison.Ordinal);
+        }
+
+        return detail;
+    }
+
+    /// <summary>Returns the note of a status that was recorded without a code.</summary>
+    public static StatusNote Decode(string detail) => detail switch
+    {
+        "" => StatusNote.None,
+        "it has run once and ended with exit code 0" => StatusNote.Done,
+        "its changed checks have not passed yet" => StatusNote.ChecksAwaited,
+        "its configuration has changed; it waits for a restart" => StatusNote.RestartAwaited,
+        "the files of its new version are being made" => StatusNote.FilesAwaited,
+        "its version was verified" => StatusNote.Verified,
+        DeletingUsers => StatusNote.DeletingRemovedUsers,
+        _ => DecodePhrase(detail),
+    };
+
+    private static StatusNote DecodePhrase(string detail)
+    {
+        if (detail.Contains(TemplateLimit, StringComparison.Ordinal))
+        {
+            return StatusNote.TemplateRefused;
+        }
+
+        if (detail.Contains(OutdatedFile, StringComparison.Ordinal))
+        {
+            return StatusNote.FormerFile;
+        }
+
+        if (detail.Contains(PortTaken, StringComparison.Ordinal))
+        {
+            return StatusNote.PortTaken;
+        }
+
+        if (detail.EndsWith(Releasing, StringComparison.Ordinal))
+        {
+            return StatusNote.Releasing;
+        }
+
+        if (detail.StartsWith("version ", StringComparison.Ordinal) && detail.Contains(VersionFailed, StringComparison.Ordinal))
+        {
+            return StatusNote.GivenUp;
+        }
+
+        if (detail.Contains(CannotRestart, StringComparison.Ordinal))
+        {
+            return StatusNote.CannotRestart;
+        }
+
+        return detail.StartsWith(UsersRemain, StringComparison.Ordinal) ? StatusNote.RemovedUsersRemain : StatusNote.None;
+    }
+}
