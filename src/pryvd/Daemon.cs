@@ -3,28 +3,14 @@ using System.Runtime.Versioning;
 using System.Text.Json;
 using Pryv.Consensus.Core;
 using Pryv.Consensus.Log;
-using Pryvd.Agent;
-using Pryvd.Agent.Artifacts;
-using Pryvd.Agent.Drivers;
-using Pryvd.Agent.Facts;
-using Pryvd.Agent.Images;
 using Pryvd.Agent.Measuring;
 using Pryvd.Api;
 using Pryvd.Collecting;
-using Pryvd.Discovery;
 using Pryvd.Guard;
 using Pryvd.Guard.Native;
 using Pryvd.Hosting;
-using Pryvd.HostNames;
 using Pryvd.Identity;
-using Pryvd.Leader;
 using Pryvd.Membership;
-using Pryvd.Metrics;
-using Pryvd.Metrics.Statsd;
-using Pryvd.Notify.Sending;
-using Pryvd.Operations.Work;
-using Pryvd.Model;
-using Pryvd.PeerPort;
 using Pryvd.Sessions;
 using Pryvd.Store;
 using Pryvd.Web;
@@ -41,7 +27,6 @@ namespace Pryvd;
 public static class Daemon
 {
     private static readonly TimeSpan StallLimit = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan QuietAfterStart = TimeSpan.FromSeconds(5);
 
     /// <summary>A busy disk may take seconds, and a leader has made way by then; this long is a disk that hangs.</summary>
     private static readonly TimeSpan DiskLimit = TimeSpan.FromSeconds(15);
@@ -79,62 +64,39 @@ public static class Daemon
         DataVersion.Claim(options.DataDir, ProgramVersion.Full);
         using var socket = SocketFile.Take(options.Socket, options.SocketGroup);
 
-        var host = new NodeHost(options, TimeProvider.System, loggers.CreateLogger("pryvd"));
-        var leader = new LeaderCalls(host);
-        await using var driver = new GuardDriver(options.DataDir);
-        var artifacts = ArtifactStore.Of(host);
-        using var agent = new NodeAgent(host, leader, artifacts, new DriverWhenNeeded(driver, GuardFolder.In(options.DataDir).Path), new NodeImages(options.ContainerEngine)) { Operations = NodeOperations.RunAsync };
-        Compose(host, leader, agent);
-        host.Started += session => _ = host.SuperviseAsync(session, new LogSender(host, session, own).RunAsync());
-        host.EndRuns = agent.EndRunsAsync;
-        host.Instances = new OwnInstances
-        {
-            DecideData = agent.DecideDataAsync, Render = agent.RenderAsync, ReadParts = agent.ReadPartsAsync, RestartPart = agent.RestartPartAsync, RunProgram = agent.RunProgramAsync,
-        };
-        host.TryPlace = cancel => PlaceTrial.RunAsync(agent.Parts, cancel);
-        host.Traffic = agent.Traffic.Read;
-        host.Standbys = () => agent.Parts?.Standbys.All ?? [];
-        host.Figures = agent.Figures.Read;
-        var callers = RemoteCallers.Of(options, log);
-        host.MachineTags = () => (driver.OtherRelease is { } release ? OtherGuard.TagOf(release) : TagSet.Empty).With(ReturnedProject.TagOf(agent.Returned))
-            .With(MachineNeed.TagOf(MachineLook.Of(host.Session, agent.Parts, callers?.Until)));
         var systemd = ServiceManager.FromEnvironment(log);
-        agent.IsService = systemd.IsEnabled;
+        await using var node = new NodeServices(options, loggers.CreateLogger("pryvd"), systemd.IsEnabled);
+        var host = node.Host;
+        var remoteCallers = RemoteCallers.Of(options, log);
+        node.RegisterSessionTasks(own, remoteCallers?.Until);
+
         using var watchdog = systemd.SignLife(() => IsAlive(host), TimeProvider.System);
-        var disk = new DiskWatch(host).RunAsync(stop);
-        var health = new NodeHealth(host);
         using var reload = new Reload(systemd, reread, options, level, () => ServiceStatus.Of(host), log);
-        await using var peers = await PeerListener.StartAsync(options.Listen, host, leader, artifacts, StreamServer.Of(agent, (caller, order) => AuditLog.EnteredFrom(log, caller, order.Instance, ProgramService.CommandOf(order))), health, log).ConfigureAwait(false);
-        var plain = new PlainConnections();
-        await using var local = LocalListener.Build(socket, host, leader, artifacts, health, log, plain.Sort);
-        await using var names = options.Dns is { } dns ? NamePort.Open(dns, host, log) : null;
-        var said = new StatsdSeries();
-        await using var statsd = options.Statsd is { } port ? StatsdPort.Open(port, host, said) : null;
-        var metrics = new NodeMetrics(host, agent.Counts, said);
-        await using var push = options.Otlp is { } receiver ? OtlpPush.Begin(metrics, receiver, log, TimeProvider.System) : null;
-        await using var web = await WebServer.StartAsync(plain, local, metrics, options.Http, log, callers).ConfigureAwait(false);
-        await local.StartAsync(CancellationToken.None).ConfigureAwait(false);
-        await host.StartAsync().ConfigureAwait(false);
+        _ = new DiskWatch(host).Periodic.RunAsync(host.Clock, host.Fatal, stop);
+
+        await using var listeners = new DaemonListeners(node, log);
+        await listeners.StartAsync(socket, remoteCallers);
+        await host.StartAsync();
         await using var service = ServiceStatus.Begin(systemd, reload.Status, host.Clock);
         using var joining = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var join = JoinByItselfAsync(host, joining.Token);
         using var memory = QuietCollection.Start();
         log.Information("pryvd {Version} runs: socket {Socket}, peer port {Listen}, reached at {Address}", NodeFacts.Version, options.Socket, options.Listen, host.Address);
 
-        var exit = await UntilStoppedAsync(host, log, stop).ConfigureAwait(false);
+        var exit = await UntilStoppedAsync(host, log, stop);
+
         systemd.Stopping();
-        health.Stop();
-        await joining.CancelAsync().ConfigureAwait(false);
-        await join.ConfigureAwait(false);
+        node.Health.Stop();
+        await joining.CancelAsync();
+        await join;
         if (exit == 0)
         {
-            await (MachineState.IsEnding() ? agent.EndMachineAsync(systemd.Extend) : agent.PrepareStopAsync()).ConfigureAwait(false);
+            await (MachineState.IsEnding() ? node.Agent.EndMachineAsync(systemd.Extend) : node.Agent.PrepareStopAsync());
         }
 
-        await HandOverAsync(host, log).ConfigureAwait(false);
-        await Task.WhenAll(local.StopAsync(), web.StopAsync()).ConfigureAwait(false);
-        await peers.StopAsync().ConfigureAwait(false);
-        await host.DisposeAsync().ConfigureAwait(false);
+        await HandOverAsync(host, log);
+        await listeners.StopAsync();
+        await host.DisposeAsync();
         return exit;
     }
 
@@ -142,53 +104,6 @@ public static class Daemon
     internal static bool IsAlive(NodeHost host) =>
         host.Standing != NodeStanding.Running || host.Session is not { } session
         || (Stopwatch.GetElapsedTime(session.LastStepTimestamp) < StallLimit && session.DiskSilence < DiskLimit);
-
-    /// <summary>What a node does as leader, member or observer, as soon as it is one.</summary>
-    internal static void Compose(NodeHost host, LeaderCalls leader, NodeAgent? agent)
-    {
-        var members = new Members(host);
-        members.Register(leader);
-        var overseer = new CurrentOverseer(host);
-        overseer.Register(leader);
-        new Admissions(host, members, overseer).Register(leader);
-        new ComponentPlans(overseer).Register(leader);
-        SelfReport.Register(leader, host);
-        new ReceiverCalls(host, leader, RunnerOf(agent)).Register();
-        host.Started += session => Begin(host, session, members, overseer, leader, agent);
-    }
-
-    private static void Begin(NodeHost host, ClusterSession session, Members members, CurrentOverseer overseer, LeaderCalls leader, NodeAgent? agent)
-    {
-        Task Keep(string work, Func<Task> run) => session.Faults.KeepAsync(work, run, session.Ended);
-        Task[] own = session switch
-        {
-            MemberSession member =>
-            [
-                Keep("the duties of a leader", new LeaderDuties(host, member, members, overseer, RunnerOf(agent)).RunAsync),
-                Keep("following the timing of elections", () => TimingFollower.Of(member).RunAsync(member.Ended)),
-                overseer.RunAsync(member),
-                new Notifying(host, member, leader, RunnerOf(agent)).RunAsync(),
-            ],
-            _ => [],
-        };
-        Task[] duties =
-        [
-            .. own,
-            Keep("renewing this node's certificate", new Renewal(host, session, leader).RunAsync),
-            Keep("telling the cluster of this node", new SelfReport(host, session, leader).RunAsync),
-            Keep("looking for peers", new PeerSeeking(host, session).RunAsync),
-            agent?.RunAsync(session) ?? Task.CompletedTask,
-            RequireUndamagedAsync(session),
-        ];
-        foreach (var duty in duties)
-        {
-            _ = host.SuperviseAsync(session, duty);
-        }
-    }
-
-    /// <summary>Commands that list machines, and those that take messages, run where instances run.</summary>
-    private static RunCommand RunnerOf(NodeAgent? agent) =>
-        agent is null ? (_, _, _, _) => Task.FromResult<(string, string?)>(("", "was not run: this node runs no commands")) : agent.RunCommandAsync;
 
     private static async Task JoinByItselfAsync(NodeHost host, CancellationToken stop)
     {
@@ -203,16 +118,6 @@ public static class Daemon
         catch (Exception failure)
         {
             host.Fail(failure);
-        }
-    }
-
-    /// <summary>Every row is read for that: not while a start is at its busiest, and others wait for this node.</summary>
-    private static async Task RequireUndamagedAsync(ClusterSession session)
-    {
-        await Task.WhenAny(session.Ended, Task.Delay(QuietAfterStart)).ConfigureAwait(false);
-        if (!session.Ended.IsCompleted)
-        {
-            await Task.Run(session.Store.RequireUndamaged).ConfigureAwait(false);
         }
     }
 

@@ -23,7 +23,7 @@ using Pryvd.Store;
 namespace Pryvd.Agent;
 
 /// <summary>The agent of this node over all sessions of the daemon: one at a time follows the session that is there (a member's or an observer's).</summary>
-internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore artifacts, IDriver driver, NodeImages images) : IDisposable
+internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore artifacts, IDriver driver, NodeImages images) : IWorkloads, IDisposable
 {
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(10);
@@ -48,10 +48,13 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     public IReadOnlyList<ReturnedProject> Returned { get; private set; } = [];
 
     /// <summary>Whether systemd runs this daemon, and so starts it again with the machine.</summary>
-    public bool IsService { get; set; }
+    public bool IsService { get; init; }
 
     /// <summary>Does what operations want of this node, until it is cancelled.</summary>
     public required Func<AgentParts, LocalStore, CancellationToken, Task> Operations { get; init; }
+
+    /// <summary>Opens the backup repository and returns the error, or an empty string. The argument is null between two sessions.</summary>
+    public required Func<AgentParts?, CancellationToken, Task<string>> BackupRepositoryCheck { get; init; }
 
     /// <summary>What the agent works with; null between two sessions.</summary>
     public AgentParts? Parts => _running?.Parts;
@@ -95,7 +98,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
             await Task.WhenAll(
                 run,
                 session.Faults.KeepAsync("reading the logs of proxies", () => new TrafficWatch(parts, local, Traffic).RunAsync(run), run),
-                session.Faults.KeepAsync("looking at the certificates of host names", () => parts.Certificates.WatchAsync(parts, run), run),
+                session.Faults.KeepAsync(parts.Certificates.Periodic(parts, run), run),
                 session.Faults.KeepAsync("figures of this node", () => new FigureWatch(session, driver.ListAsync, Figures, Traffic, host.Folder.Path).RunAsync(run), run)).ConfigureAwait(false);
         }
         finally
@@ -133,6 +136,14 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     /// <summary>Restarts one part of an instance of this node.</summary>
     /// <exception cref="RpcException">It does not run here.</exception>
     public Task<RestartPartReply> RestartPartAsync(RestartPartRequest request, CancellationToken cancel) => Running().RestartPartAsync(request, cancel);
+
+    public Task<string> CheckBackupRepositoryAsync(CancellationToken cancel) => BackupRepositoryCheck(Parts, cancel);
+
+    public IReadOnlyList<HostTraffic> ReadTraffic() => Traffic.Read();
+
+    public IReadOnlyCollection<KeyValuePair<InstanceId, StandbyCopy>> ReadStandbys() => Parts?.Standbys.All ?? [];
+
+    public GetFiguresReply ReadMetrics(GetFiguresRequest request) => Figures.Read(request);
 
     private AgentRunner Running() => _running ?? throw Errors.NoLeader("This node is between two steps of its membership");
 

@@ -101,7 +101,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         var self = host.RequireSession().NodeName;
         return Places.NodeOf(request.Folder) is null
             ? SharedFolder.MarkOf(request.Folder) == request.Mark ? new FindPlaceReply() : new FindPlaceReply { Missing = { self } }
-            : await host.TryPlace(cancel).ConfigureAwait(false) is { Length: > 0 } problem ? new FindPlaceReply { Problems = { [self] = problem } } : new FindPlaceReply();
+            : await host.Workloads.CheckBackupRepositoryAsync(cancel).ConfigureAwait(false) is { Length: > 0 } problem ? new FindPlaceReply { Problems = { [self] = problem } } : new FindPlaceReply();
     }
 
     private async Task<FindPlaceReply> FindOnAsync(ClusterSession session, Model.Node node, FindPlaceRequest request, ServerCallContext context)

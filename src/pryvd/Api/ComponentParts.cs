@@ -51,7 +51,7 @@ internal sealed class ComponentParts(NodeHost host)
         request.Part = part.ToString();
         AuditLog.SetSubject(context, $"instance/{part}");
         return InstanceNode.AskAsync(
-            host, part.Whole, "it alone can restart a part of it", () => host.Instances.RestartPart(request, context.CancellationToken),
+            host, part.Whole, "it alone can restart a part of it", () => host.Workloads.RestartPartAsync(request, context.CancellationToken),
             node => node.RestartPartAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken));
     }
 
@@ -62,7 +62,7 @@ internal sealed class ComponentParts(NodeHost host)
         try
         {
             return node.Id.Value == session.NodeId
-                ? await host.Instances.ReadParts(request, cancel).ConfigureAwait(false)
+                ? await host.Workloads.ReadPartsAsync(request, cancel).ConfigureAwait(false)
                 : await session.Channels.Client(node.Id.Value, node.Address).ReadPartsAsync(request, deadline: DateTime.UtcNow + Patience, cancellationToken: cancel).ResponseAsync.ConfigureAwait(false);
         }
         catch (Exception silent) when (silent is RpcException or TimeoutException && !cancel.IsCancellationRequested)

@@ -78,7 +78,7 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
         };
     }
 
-    public override Task<ReadPartsReply> ReadParts(ReadPartsRequest request, ServerCallContext context) => host.Instances.ReadParts(request, context.CancellationToken);
+    public override Task<ReadPartsReply> ReadParts(ReadPartsRequest request, ServerCallContext context) => host.Workloads.ReadPartsAsync(request, context.CancellationToken);
 
     public override Task<RestartPartReply> RestartPart(RestartPartRequest request, ServerCallContext context) => _parts.RestartAsync(request, context);
 
@@ -156,7 +156,7 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
         var instance = ComponentParts.Meant(host, request.Instance);
         request.Instance = instance.ToString();
         var reply = await InstanceNode.AskAsync(
-            host, instance.Whole, "it alone knows its files", () => host.Instances.Render(request, context.CancellationToken),
+            host, instance.Whole, "it alone knows its files", () => host.Workloads.RenderAsync(request, context.CancellationToken),
             node => node.RenderInstanceAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken)).ConfigureAwait(false);
         foreach (var name in reply.Revealed)
         {

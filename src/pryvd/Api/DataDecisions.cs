@@ -27,7 +27,7 @@ internal sealed class DataDecisions(NodeHost host, Rehoming rehoming)
             try
             {
                 return await InstanceNode.AskAsync(
-                    host, instance, "its data can be decided on there alone", () => host.Instances.DecideData(request, context.CancellationToken),
+                    host, instance, "its data can be decided on there alone", () => host.Workloads.DecideDataAsync(request, context.CancellationToken),
                     node => node.DecideDataAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken)).ConfigureAwait(false);
             }
             catch (RpcException failure) when (isNew && failure.StatusCode == StatusCode.NotFound && !giveUp.IsOver)

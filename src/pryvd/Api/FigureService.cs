@@ -43,7 +43,7 @@ internal sealed class FigureService(NodeHost host) : Figures.FiguresBase
     {
         if (node.Id.Value == session.NodeId)
         {
-            return host.Figures(request);
+            return host.Workloads.ReadMetrics(request);
         }
 
         try

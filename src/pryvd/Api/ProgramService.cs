@@ -31,7 +31,7 @@ internal sealed class ProgramService(NodeHost host, AuditLog audit) : Programs.P
         audit.Entered(caller, $"{instance}", node.Name, command);
         order.Instance = $"{instance}";
         await (node.Id.Value == session.NodeId
-            ? host.Instances.RunProgram(order, requestStream, responseStream, context.CancellationToken)
+            ? host.Workloads.RunProgramAsync(order, requestStream, responseStream, context.CancellationToken)
             : RunThereAsync(session, node, (order, AuditLog.NameOf(caller)), requestStream, responseStream, context.CancellationToken)).ConfigureAwait(false);
     }
 

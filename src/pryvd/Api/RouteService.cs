@@ -48,7 +48,7 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
     {
         if (node.Id.Value == session.NodeId)
         {
-            return (node, host.Traffic());
+            return (node, host.Workloads.ReadTraffic());
         }
 
         try

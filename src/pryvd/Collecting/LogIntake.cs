@@ -19,8 +19,7 @@ internal sealed class LogIntake
     {
         _host = host;
         Store = new LogStore(host.Options.DataDir, () => host.RequireSession().Store.Read().State.Vars, host.Clock);
-        host.HasCollected = () => Store.HasLines;
-        host.Started += session => _ = Store.KeepAsync(session.Ended);
+        host.Started += session => _ = session.Faults.KeepAsync(Store.Retention, session.Ended);
     }
 
     public LogStore Store { get; }

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
+using Pryvd.Hosting;
 using Pryvd.Membership;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -26,19 +27,18 @@ internal sealed class LogSender(NodeHost host, ClusterSession session, OwnLog ow
     {
         using var end = new CancellationTokenSource();
         var ended = session.Ended.ContinueWith(_ => end.Cancel(), TaskScheduler.Default);
-        while (!session.Ended.IsCompleted)
+        await session.Faults.KeepAsync(new PeriodicTask("log shipping", Pace, SendOnceAsync), session.Ended, end.Token);
+        await ended;
+    }
+
+    private async Task SendOnceAsync(CancellationToken cancel)
+    {
+        var collector = Choose();
+        own.IsWanted = collector is not null;
+        if (collector is not null)
         {
-            var collector = Choose();
-            own.IsWanted = collector is not null;
-            if (collector is not null)
-            {
-                await TrySendAsync(collector, end.Token).ConfigureAwait(false);
-            }
-
-            await Task.WhenAny(ended, Task.Delay(Pace, host.Clock)).ConfigureAwait(false);
+            await TrySendAsync(collector, cancel);
         }
-
-        await ended.ConfigureAwait(false);
     }
 
     private Node? Choose() => Collectors.For(session.Store.Read().State, host.Options.Datacenter, new NodeId(session.NodeId))

@@ -26,31 +26,32 @@ internal sealed class LogStore(string data, Func<VarTable> vars, TimeProvider cl
     private long _written;
     private DateTimeOffset _looked;
 
-    public StoreFolder Important { get; } = new(Path.Combine(data, "collected", LogCategory.Audit));
+    public StoreFolder Important { get; } = ImportantIn(data);
 
-    public StoreFolder Others { get; } = new(Path.Combine(data, "collected", "other"));
+    public StoreFolder Others { get; } = OthersIn(data);
 
-    public bool HasLines => Others.Files().Count > 0 || Important.Files().Count > 0;
+    /// <summary>Whether the data folder has lines that this node collected from others.</summary>
+    public static bool HasLines(string dataFolder) => ImportantIn(dataFolder).Files().Count > 0 || OthersIn(dataFolder).Files().Count > 0;
 
-    /// <summary>Deletes what is too old, also on a node that collects no more.</summary>
-    /// <param name="ended">Until then.</param>
-    public async Task KeepAsync(Task ended)
+    private static StoreFolder ImportantIn(string dataFolder) => new(Path.Combine(dataFolder, "collected", LogCategory.Audit));
+
+    private static StoreFolder OthersIn(string dataFolder) => new(Path.Combine(dataFolder, "collected", "other"));
+
+    /// <summary>Deletes expired lines, also on a node that is no longer a collector.</summary>
+    public PeriodicTask Retention => new("the retention of collected logs", LookPace, DeleteExpired);
+
+    private void DeleteExpired()
     {
-        while (!ended.IsCompleted)
+        try
         {
-            try
+            lock (_gate)
             {
-                lock (_gate)
-                {
-                    Look(clock.GetUtcNow());
-                }
+                Look(clock.GetUtcNow());
             }
-            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or RpcException)
-            {
-                // The next look may do better.
-            }
-
-            await Task.WhenAny(ended, Task.Delay(LookPace, clock)).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or RpcException)
+        {
+            // The next run retries.
         }
     }
 

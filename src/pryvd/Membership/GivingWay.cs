@@ -38,7 +38,7 @@ internal sealed class GivingWay(NodeHost host, ClusterSession session)
                 // What runs here runs on the other machine, too.
                 await host.RetireAsync(session, problem.Message).ConfigureAwait(false);
                 After(problem, host, session.Parts);
-                await host.EndRuns().ConfigureAwait(false);
+                await host.Workloads.EndRunsAsync().ConfigureAwait(false);
             }
 
             return false;

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pryv.Consensus;
 using Pryv.Consensus.Log;
-using Pryv.V1;
 using Pryvd.Hosting;
 using Pryvd.Identity;
 using Pryvd.Peers;
@@ -18,6 +17,7 @@ namespace Pryvd.Membership;
 /// </summary>
 public sealed class NodeHost : IAsyncDisposable
 {
+    private readonly Func<IWorkloads> _workloads;
     private readonly Turns _turns = new();
     private readonly TaskCompletionSource<Exception> _fatal = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stop = new();
@@ -27,8 +27,10 @@ public sealed class NodeHost : IAsyncDisposable
     private readonly Task<NodeIdentity>? _loading;
     private StateAhead? _ahead;
 
-    public NodeHost(DaemonOptions options, TimeProvider clock, ILogger logger)
+    /// <param name="workloads">Returns the agent, which is created after the host because it needs the host itself.</param>
+    public NodeHost(DaemonOptions options, TimeProvider clock, ILogger logger, Func<IWorkloads> workloads)
     {
+        _workloads = workloads;
         (Options, Own, Clock, Logger, Copy) = (options, new OwnAddress(options, clock), clock, logger, new SeenCopy(clock));
         Folder = DataFolder.Of(options.DataDir, options.IdentityDir);
         IdentityFolder = new IdentityFolder(Folder.IdentityPath);
@@ -95,29 +97,7 @@ public sealed class NodeHost : IAsyncDisposable
     /// <summary>A session has started; its duties may begin.</summary>
     public event Action<ClusterSession>? Started;
 
-    /// <summary>Ends what runs here for a cluster that the node is leaving; called once its session has ended.</summary>
-    public Func<Task> EndRuns { get; set; } = static () => Task.CompletedTask;
-
-    /// <summary>What people want of the instances here.</summary>
-    public OwnInstances Instances { get; set; } = OwnInstances.None;
-
-    /// <summary>What the proxies of this node passed on.</summary>
-    public Func<IReadOnlyList<HostTraffic>> Traffic { get; set; } = static () => [];
-
-    /// <summary>How the standbys are that this node keeps.</summary>
-    public Func<IReadOnlyCollection<KeyValuePair<Model.Components.InstanceId, Model.Components.StandbyCopy>>> Standbys { get; set; } = static () => [];
-
-    /// <summary>Opens the place of the cluster's backups; what is wrong with it, or nothing.</summary>
-    public Func<CancellationToken, Task<string>> TryPlace { get; set; } = static _ => Task.FromResult("");
-
-    /// <summary>What this node has measured of itself and of what runs here.</summary>
-    public Func<GetFiguresRequest, GetFiguresReply> Figures { get; set; } = static _ => new GetFiguresReply();
-
-    /// <summary>Whether this node has lines of other nodes, which it collected.</summary>
-    public Func<bool> HasCollected { get; set; } = static () => false;
-
-    /// <summary>What people should know of this machine, as tags.</summary>
-    public Func<Model.TagSet> MachineTags { get; set; } = static () => Model.TagSet.Empty;
+    public IWorkloads Workloads => _workloads();
 
     /// <exception cref="Grpc.Core.RpcException">The node does not run in a cluster.</exception>
     public ClusterSession RequireSession() => Standing switch

@@ -1,6 +1,7 @@
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Pryv.Internal.V1;
+using Pryvd.Hosting;
 using Pryvd.Peers;
 using Pryvd.Sessions;
 
@@ -15,18 +16,10 @@ internal sealed class PeerSeeking(NodeHost host, ClusterSession session)
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
-    /// <summary>Runs until the session ends.</summary>
-    public async Task RunAsync()
-    {
-        while (!session.Ended.IsCompleted && host.Options.Peers.Count > 0)
-        {
-            await Task.WhenAny(session.Ended, Task.Delay(Pace)).ConfigureAwait(false);
-            if (!session.Ended.IsCompleted && !(session.LeaderSilence < Pace))
-            {
-                await Task.WhenAll(host.Options.Peers.Select(peer => AskAsync($"{peer}"))).ConfigureAwait(false);
-            }
-        }
-    }
+    public PeriodicTask Periodic => new("the search for peers", Pace, _ => AskPeersWithoutLeaderAsync()) { DelaysFirstRun = true };
+
+    private Task AskPeersWithoutLeaderAsync() =>
+        session.LeaderSilence < Pace ? Task.CompletedTask : Task.WhenAll(host.Options.Peers.Select(peer => AskAsync($"{peer}")));
 
     private async Task AskAsync(string address)
     {

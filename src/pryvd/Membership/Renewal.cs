@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Pryv.Internal.V1;
+using Pryvd.Hosting;
 using Pryvd.Identity;
 using Pryvd.Sessions;
 
@@ -13,15 +14,7 @@ internal sealed class Renewal(NodeHost host, ClusterSession session, LeaderCalls
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
-    public async Task RunAsync()
-    {
-        var ended = session.Ended;
-        while (!ended.IsCompleted)
-        {
-            await RenewIfDueAsync().ConfigureAwait(false);
-            await Task.WhenAny(ended, Task.Delay(Pace)).ConfigureAwait(false);
-        }
-    }
+    public PeriodicTask Periodic => new("certificate renewal", Pace, _ => RenewIfDueAsync());
 
     /// <summary>Does nothing while the certificate is young; tries again the next time when it fails.</summary>
     internal async Task RenewIfDueAsync()

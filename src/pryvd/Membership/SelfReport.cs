@@ -5,6 +5,7 @@ using Pryv.Consensus;
 using Pryv.Internal.V1;
 using Pryv.V1;
 using Pryvd.Commands;
+using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
@@ -14,7 +15,7 @@ using Node = Pryvd.Model.Node;
 namespace Pryvd.Membership;
 
 /// <summary>A node tells the cluster its address, version, datacenter and tags, until the cluster has them. The address may change as long as it runs.</summary>
-internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCalls leader)
+internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCalls leader, Func<TagSet> machineTags, Func<bool> hasCollectedLogs)
 {
     private const string Method = "/pryv.internal.v1.Peer/Report";
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(1);
@@ -43,24 +44,20 @@ internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCa
         return new WriteReply { Index = reply.Index };
     });
 
-    public async Task RunAsync()
+    public PeriodicTask Periodic => new("this node's report to the cluster", Pace, _ => RunOnceAsync());
+
+    private async Task RunOnceAsync()
     {
-        var ended = session.Ended;
-        while (!ended.IsCompleted)
+        await LookAsync().ConfigureAwait(false);
+        if (host.Clock.GetElapsedTime(_countedAt) >= Hour)
         {
-            await LookAsync().ConfigureAwait(false);
-            if (host.Clock.GetElapsedTime(_countedAt) >= Hour)
-            {
-                _countedAt = host.Clock.GetTimestamp();
-                session.Parts.CountHour();
-            }
+            _countedAt = host.Clock.GetTimestamp();
+            session.Parts.CountHour();
+        }
 
-            if (await _way.IsAloneAsync().ConfigureAwait(false))
-            {
-                await TryAsync().ConfigureAwait(false);
-            }
-
-            await Task.WhenAny(ended, Task.Delay(Pace)).ConfigureAwait(false);
+        if (await _way.IsAloneAsync().ConfigureAwait(false))
+        {
+            await TryAsync().ConfigureAwait(false);
         }
     }
 
@@ -102,8 +99,8 @@ internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCa
     private TagSet TagsOf(Node node)
     {
         var tags = host.Options.ReportedTags;
-        tags = !node.Has(Duty.Logs) && host.HasCollected() ? With(tags, Duties.LogsKept) : tags;
-        tags = With(tags, host.MachineTags());
+        tags = !node.Has(Duty.Logs) && hasCollectedLogs() ? With(tags, Duties.LogsKept) : tags;
+        tags = With(tags, machineTags());
         tags = host.Copy.Address is { } copy ? With(tags, DiskCopies.SeenAt(copy)) : tags;
         return With(tags, DiskCopies.Started((session as MemberSession)?.LogIdentity.Member ?? MemberId.None, session.Parts.Counted.Starts, session.Parts.Counted.Hours));
     }

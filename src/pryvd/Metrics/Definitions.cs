@@ -40,7 +40,7 @@ internal static class Definitions
         Gauge("pryvd_trouble", "1 for what keeps the node from working as it should, 0 for the rest: disk_filling, disk_full or disk_slow. pryvd status says it in words.", ["trouble"], s => Enum.GetValues<TroubleKind>().Skip(1).Select(kind => new Sample(s.Host.Trouble?.Kind == kind ? 1 : 0, kind.Word()))),
         Counter("pryvd_instance_starts_total", "Starts of instances on the node, restarts included.", ["component"], s => s.Counts.Read().Select(count => new Sample(count.Starts, count.Component))),
         Counter("pryvd_checks_total", "Checks of instances on the node, by their result: passed or failed.", ["component", "result"], s => s.Counts.Read().SelectMany(count => new Sample[] { new(count.Passed, count.Component, "passed"), new(count.Failed, count.Component, "failed") })),
-        Gauge("pryvd_standby_timestamp_seconds", "Of which moment the standbys are that the node keeps, by their instance. 0 while there is no whole copy.", ["instance"], s => s.Host.Standbys().Select(kept => new Sample(kept.Value.MomentMs / 1_000, $"{kept.Key}"))),
+        Gauge("pryvd_standby_timestamp_seconds", "Of which moment the standbys are that the node keeps, by their instance. 0 while there is no whole copy.", ["instance"], s => s.Host.Workloads.ReadStandbys().Select(kept => new Sample(kept.Value.MomentMs / 1_000, $"{kept.Key}"))),
         Counter("pryvd_traffic_requests_total", "Requests that proxies on the node passed on, by route and by the instance that answered: done, or failed with a status from 500 on.", ["host", "instance", "result"], s => Traffic(s).SelectMany(of => new Sample[] { new(of.Requests - of.Errors, of.Host, of.Instance, "done"), new(of.Errors, of.Host, of.Instance, "failed") })),
         Counter("pryvd_traffic_bytes_total", "Bytes that they sent to clients.", ["host", "instance"], s => Traffic(s).Select(of => new Sample(of.Bytes, of.Host, of.Instance))),
         Gauge("pryvd_traffic_seconds", "Time within which this share of the last minute's requests was answered: half, 95 % and 99 %.", ["host", "instance", "quantile"], Times),
@@ -63,10 +63,10 @@ internal static class Definitions
     ];
 
     /// <summary>Two proxies of a node may pass on to the same instance.</summary>
-    private static IEnumerable<(string Host, string Instance, long Requests, long Errors, long Bytes)> Traffic(Source source) => source.Host.Traffic()
+    private static IEnumerable<(string Host, string Instance, long Requests, long Errors, long Bytes)> Traffic(Source source) => source.Host.Workloads.ReadTraffic()
         .GroupBy(item => (item.Host, item.Instance)).Select(group => (group.Key.Host, group.Key.Instance, group.Sum(item => item.Requests), group.Sum(item => item.Errors), group.Sum(item => item.Bytes)));
 
-    private static IEnumerable<Sample> Times(Source source) => source.Host.Traffic().Where(item => item.MedianSeconds > 0).GroupBy(item => (item.Host, item.Instance)).SelectMany(group => new Sample[]
+    private static IEnumerable<Sample> Times(Source source) => source.Host.Workloads.ReadTraffic().Where(item => item.MedianSeconds > 0).GroupBy(item => (item.Host, item.Instance)).SelectMany(group => new Sample[]
     {
         new(group.Max(item => item.MedianSeconds), group.Key.Host, group.Key.Instance, "0.5"),
         new(group.Max(item => item.LateSeconds), group.Key.Host, group.Key.Instance, "0.95"),

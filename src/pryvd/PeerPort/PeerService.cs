@@ -121,7 +121,7 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
     public override Task<Pryv.V1.DecideDataReply> DecideData(Pryv.V1.DecideDataRequest request, ServerCallContext context)
     {
         access.RequirePerson(context, request);
-        return host.Instances.DecideData(request, context.CancellationToken);
+        return host.Workloads.DecideDataAsync(request, context.CancellationToken);
     }
 
     public override async Task<RemovalAnswer> FindRemoval(RemovalQuestion request, ServerCallContext context)
@@ -136,19 +136,19 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
     public override Task<Pryv.V1.RenderInstanceReply> RenderInstance(Pryv.V1.RenderInstanceRequest request, ServerCallContext context)
     {
         access.RequirePerson(context, request);
-        return host.Instances.Render(request, context.CancellationToken);
+        return host.Workloads.RenderAsync(request, context.CancellationToken);
     }
 
     public override Task<Pryv.V1.ReadPartsReply> ReadParts(Pryv.V1.ReadPartsRequest request, ServerCallContext context)
     {
         access.RequirePerson(context, request);
-        return host.Instances.ReadParts(request, context.CancellationToken);
+        return host.Workloads.ReadPartsAsync(request, context.CancellationToken);
     }
 
     public override Task<Pryv.V1.RestartPartReply> RestartPart(Pryv.V1.RestartPartRequest request, ServerCallContext context)
     {
         access.RequirePerson(context, request);
-        return host.Instances.RestartPart(request, context.CancellationToken);
+        return host.Workloads.RestartPartAsync(request, context.CancellationToken);
     }
 
     public override Task<Pryv.V1.FindPlaceReply> FindPlace(Pryv.V1.FindPlaceRequest request, ServerCallContext context)
@@ -160,12 +160,12 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
     public override Task<Pryv.V1.GetTrafficReply> ReadTraffic(Pryv.V1.GetTrafficRequest request, ServerCallContext context)
     {
         access.RequireNode(context);
-        return Task.FromResult(new Pryv.V1.GetTrafficReply { Traffic = { host.Traffic() } });
+        return Task.FromResult(new Pryv.V1.GetTrafficReply { Traffic = { host.Workloads.ReadTraffic() } });
     }
 
     public override Task<Pryv.V1.GetFiguresReply> ReadFigures(Pryv.V1.GetFiguresRequest request, ServerCallContext context)
     {
         access.RequireNode(context);
-        return Task.FromResult(host.Figures(request));
+        return Task.FromResult(host.Workloads.ReadMetrics(request));
     }
 }

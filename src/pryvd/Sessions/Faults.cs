@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Pryv.Consensus.Core;
 using Pryv.Consensus.Log;
+using Pryvd.Hosting;
 using Pryvd.Store;
 
 namespace Pryvd.Sessions;
@@ -42,25 +43,49 @@ public sealed class Faults(ILogger logger, TimeProvider clock)
         }
     }
 
-    /// <summary>Runs what goes on as long as its session, and begins it anew when it fails.</summary>
-    /// <param name="ended">The session.</param>
-    /// <param name="stop">Ends it before.</param>
-    public async Task KeepAsync(string work, Func<Task> run, Task ended, CancellationToken stop = default)
+    /// <summary>Runs a periodic task until <paramref name="ended"/> completes, and restarts it after a failure.</summary>
+    public Task KeepAsync(PeriodicTask task, Task ended, CancellationToken stop = default, FailurePolicy policy = FailurePolicy.AlertAndRetry) =>
+        KeepAsync(task.Name, () => task.RunAsync(clock, ended, stop), ended, stop, policy);
+
+    /// <summary>Runs a long-lived task until <paramref name="ended"/> completes, and restarts it after a failure.</summary>
+    public async Task KeepAsync(string work, Func<Task> run, Task ended, CancellationToken stop = default, FailurePolicy policy = FailurePolicy.AlertAndRetry)
     {
         while (true)
         {
             try
             {
-                await run().ConfigureAwait(false);
+                await run();
                 return;
             }
-            catch (Exception failure) when (IsOfWork(failure) && !ended.IsCompleted && !stop.IsCancellationRequested)
+            catch (Exception failure) when (!ended.IsCompleted && !stop.IsCancellationRequested)
             {
-                Note(work, failure);
-                await Task.WhenAny(ended, Task.Delay(Pause, clock, stop)).ConfigureAwait(false);
+                if (policy == FailurePolicy.LogAndRetryAll)
+                {
+                    logger.LogError(failure, "An error interrupted {Work}; retrying", work);
+                }
+                else if (IsOfWork(failure))
+                {
+                    Note(work, failure);
+                }
+                else
+                {
+                    throw;
+                }
+
+                await Task.WhenAny(ended, Task.Delay(Pause, clock, stop));
             }
         }
     }
 
     private bool IsLasting(long at) => clock.GetElapsedTime(at) < Lasting;
+}
+
+/// <summary>What happens when a background task throws.</summary>
+public enum FailurePolicy
+{
+    /// <summary>Raises an alert and retries. A failure of the store or the log, or a broken invariant, stops the daemon instead.</summary>
+    AlertAndRetry,
+
+    /// <summary>Logs every failure and retries. This is for tasks that are expected to fail at times, for example on a full disk.</summary>
+    LogAndRetryAll,
 }

@@ -1,4 +1,5 @@
 using Pryv.Consensus.Replication;
+using Pryvd.Hosting;
 using Pryvd.Model;
 
 namespace Pryvd.Sessions;
@@ -16,15 +17,7 @@ internal sealed class TimingFollower(Settings taken, Func<Settings> read, Action
     public static TimingFollower Of(MemberSession session) =>
         new(session.BegunWith, () => session.Store.Read().State.Settings, options => session.Runner.SetTiming(options.Raft));
 
-    /// <summary>Runs until <paramref name="ended"/> does.</summary>
-    public async Task RunAsync(Task ended)
-    {
-        while (!ended.IsCompleted)
-        {
-            Follow(read());
-            await Task.WhenAny(ended, Task.Delay(Pace)).ConfigureAwait(false);
-        }
-    }
+    public PeriodicTask Periodic => new("applying the election timing", Pace, () => Follow(read()));
 
     private void Follow(Settings now)
     {

@@ -37,7 +37,7 @@ public sealed class TestNode : IAsyncDisposable
     {
         _loggers = new SerilogLoggerFactory(_log.Log);
         _socket = SocketFile.Take(_folder.In("pryvd.sock"), null);
-        Host = new NodeHost(OptionsOf(name), Clock, _loggers.CreateLogger("pryvd"));
+        Host = new NodeHost(OptionsOf(name), Clock, _loggers.CreateLogger("pryvd"), () => NoWorkloads.Instance);
         Leader = new LeaderCalls(Host);
         Health = new NodeHealth(Host);
         Channel = NewChannel();
@@ -85,7 +85,7 @@ public sealed class TestNode : IAsyncDisposable
     {
         var node = new TestNode(name);
         var artifacts = ArtifactStore.Of(node.Host);
-        Daemon.Compose(node.Host, node.Leader, agent: null);
+        new SessionTasks(node.Host, node.Leader, agent: null, () => Pryvd.Model.TagSet.Empty).Register();
         node._peers = await PeerListener.StartAsync(node._listen, node.Host, node.Leader, artifacts, streams ?? StreamServer.None, node.Health, node._log.Log);
         var plain = new PlainConnections();
         node._local = LocalListener.Build(node._socket, node.Host, node.Leader, artifacts, node.Health, node._log.Log, plain.Sort, limits);

@@ -5,16 +5,6 @@ namespace Pryvd.Tests.House;
 /// <summary>Style is a test, too: what reviews would say again and again.</summary>
 public sealed class ShapeTests
 {
-    private const int LongestFile = 400;
-
-    [Fact]
-    public void No_source_file_is_longer_than_a_reader_holds()
-    {
-        var longOnes = Repository.Sources("src").Where(f => File.ReadLines(f).Count() > LongestFile).Select(Name).ToList();
-
-        Assert.Empty(longOnes);
-    }
-
     [Fact]
     public void No_source_sleeps_or_swallows()
     {

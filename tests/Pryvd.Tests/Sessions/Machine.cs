@@ -50,11 +50,11 @@ internal sealed class Machine : IAsyncDisposable
 
     public async Task StartAsync()
     {
-        Host = new NodeHost(Options(), _clock, _loggers.CreateLogger("pryvd"));
+        Host = new NodeHost(Options(), _clock, _loggers.CreateLogger("pryvd"), () => _agent!.Agent);
         Leader = new LeaderCalls(Host);
         var artifacts = ArtifactStore.Of(Host);
         _agent = new IdleAgent(Host, Leader, artifacts);
-        Daemon.Compose(Host, Leader, _agent.Agent);
+        new SessionTasks(Host, Leader, _agent.Agent, () => Pryvd.Model.TagSet.Empty).Register();
         new StateServices(Host, Leader, Pryvd.Agent.Artifacts.ArtifactStore.Of(Host), _log.Log).Register();
         _peers = await PeerListener.StartAsync(_listen, Host, Leader, artifacts, StreamServer.None, new NodeHealth(Host), _log.Log);
         await Host.StartAsync();

@@ -35,6 +35,6 @@ public sealed class TimingFollowerTests
             return now;
         }
 
-        await new TimingFollower(begunWith, Read, _taken.Add).RunAsync(looked.Task).WaitAsync(TimeSpan.FromSeconds(10));
+        await new TimingFollower(begunWith, Read, _taken.Add).Periodic.RunAsync(TimeProvider.System, looked.Task).WaitAsync(TimeSpan.FromSeconds(10));
     }
 }

@@ -25,15 +25,9 @@ internal sealed class DiskWatch(NodeHost host)
     private Task<string>? _counting;
     private string _refusal = "";
 
-    public async Task RunAsync(CancellationToken stop)
-    {
-        while (!stop.IsCancellationRequested)
-        {
-            // A disk that hangs must not take a thread of the pool, which others wait for.
-            await Task.Factory.StartNew(Look, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
-            await Task.WhenAny(Task.Delay(Pace, stop)).ConfigureAwait(false);
-        }
-    }
+    /// <summary>Each check has its own thread, because a disk that hangs must not block a thread of the pool.</summary>
+    public PeriodicTask Periodic => new(
+        "disk monitoring", Pace, _ => Task.Factory.StartNew(Look, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default));
 
     private string Name => host.Session?.NodeName ?? host.Options.Name;
 

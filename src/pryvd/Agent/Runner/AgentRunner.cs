@@ -6,6 +6,7 @@ using Pryvd.Guard.Native;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Facts;
+using Pryvd.Hosting;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Rpc;
@@ -35,6 +36,7 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
 
     private readonly Channel<AgentEvent> _inbox = Channel.CreateBounded<AgentEvent>(new BoundedChannelOptions(InboxSize) { SingleReader = true });
     private readonly CancellationTokenSource _stop = new();
+    private AgentSelf _reportedSelf = parts.Self;
     private readonly TaskCompletionSource _stopAnswered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<TimeSpan> _endBegun = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -55,20 +57,21 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
         parts.Work.Turned += () => _inbox.Writer.TryWrite(new AgentEvent.WorkTurned());
         parts.HoldBack = instance => _inbox.Writer.TryWrite(new AgentEvent.FormerUsersFound(instance));
         Task Keep(string work, Func<Task> run) => parts.Session.Faults.KeepAsync(work, run, parts.Session.Ended, _stop.Token);
+        Task Repeat(PeriodicTask task) => parts.Session.Faults.KeepAsync(task, parts.Session.Ended, _stop.Token);
         var first = await Task.WhenAny(
             LoopAsync(hands),
             FollowStateAsync(),
             _removal.RunAsync(_stop.Token),
             FollowDriverAsync(),
-            Keep("measuring this node", MeasureAsync),
-            Keep("the tags of this machine", AskPluginsAsync),
+            Repeat(new PeriodicTask("the measurement of this node", MeasurePace, _ => MeasureAsync())),
+            Repeat(new PeriodicTask("the tag plugins", PluginPace, AskPluginsAsync)),
             Keep("the files of instances", hands.ConfigureAsync),
             Keep("deleting unpacked versions that nothing needs", hands.TidyVersionsAsync),
             Keep("asking copies how far they are", () => new PositionReading(parts, AnswerAsync).RunAsync(_stop.Token)),
             Keep("having artifacts before they are needed", () => parts.Mirror(_stop.Token)),
             operations(_stop.Token),
             hands.Fault.Task).ConfigureAwait(false);
-        var ended = _stop.IsCancellationRequested;
+        var ended = _stop.IsCancellationRequested || parts.Session.Ended.IsCompleted;
         await _stop.CancelAsync().ConfigureAwait(false);
         if (!ended)
         {
@@ -258,29 +261,20 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
 
     private async Task MeasureAsync()
     {
-        var known = parts.Self;
-        while (true)
+        if (parts.Self is var self && (self.Address, self.Bind) != (_reportedSelf.Address, _reportedSelf.Bind))
         {
-            if (parts.Self is var self && (self.Address, self.Bind) != (known.Address, known.Bind))
-            {
-                known = self;
-                await AnswerAsync(new AgentEvent.Moved(self)).ConfigureAwait(false);
-            }
-
-            // A thousand homes on a busy disk take long to read, which is not for the few threads of the pool.
-            var homes = await Task.Factory.StartNew(parts.Folders.All, _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
-            await AnswerAsync(new AgentEvent.Measured(meter.Measure(_tags.Items, _tags.Score) with { Homes = homes })).ConfigureAwait(false);
-            await Task.Delay(MeasurePace, _stop.Token).ConfigureAwait(false);
+            _reportedSelf = self;
+            await AnswerAsync(new AgentEvent.Moved(self)).ConfigureAwait(false);
         }
+
+        // A thousand homes on a busy disk take long to read, which is not for the few threads of the pool.
+        var homes = await Task.Factory.StartNew(parts.Folders.All, _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
+        await AnswerAsync(new AgentEvent.Measured(meter.Measure(_tags.Items, _tags.Score) with { Homes = homes })).ConfigureAwait(false);
     }
 
-    private async Task AskPluginsAsync()
+    private async Task AskPluginsAsync(CancellationToken stop)
     {
-        while (true)
-        {
-            await plugins.AskAsync(_stop.Token).ConfigureAwait(false);
-            _tags = plugins.Words;
-            await Task.Delay(PluginPace, _stop.Token).ConfigureAwait(false);
-        }
+        await plugins.AskAsync(stop);
+        _tags = plugins.Words;
     }
 }

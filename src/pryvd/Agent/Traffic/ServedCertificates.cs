@@ -5,6 +5,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Pryvd.Agent.Checks;
 using Pryvd.Agent.Runner;
+using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 
@@ -32,26 +33,22 @@ internal sealed class ServedCertificates
     /// <summary>Those that end soon, or have ended.</summary>
     public IReadOnlyList<MachineNeed> Ending => _ending;
 
-    /// <param name="parts">Of the agent.</param>
-    /// <param name="ended">Until then.</param>
-    public async Task WatchAsync(AgentParts parts, Task ended)
-    {
-        while (!ended.IsCompleted)
-        {
-            var state = parts.Session.Store.Read().State;
-            var found = new List<MachineNeed>();
-            foreach (var proxy in state.Running.Assignments.On(new NodeId(parts.Session.NodeId)).Where(held => held.Spec.Traffic.Length > 0 && state.Running.IsServing(held)))
-            {
-                if (proxy.Ports.FirstOrDefault(port => port.Key == Port || port.Value == UsualPort) is { Key: { } name } port)
-                {
-                    var target = new ProbeTarget(() => parts.Self.Bind, proxy.Ports, new Dictionary<string, string>(), "/", "", null) { Published = [.. proxy.Spec.Ports.Where(item => item.Inside is not null)] };
-                    found.AddRange(await LookAsync(target.AddressOf(name), port.Value, RouteTable.Of(state).Select(route => route.Host).Take(MostHosts), parts.Session.Time.Now, ended).ConfigureAwait(false));
-                }
-            }
+    public PeriodicTask Periodic(AgentParts parts, Task ended) => new("the check of HTTPS certificates", Pace, _ => CheckProxiesAsync(parts, ended));
 
-            _ending = [.. found.Distinct()];
-            await Task.WhenAny(ended, Task.Delay(Pace)).ConfigureAwait(false);
+    private async Task CheckProxiesAsync(AgentParts parts, Task ended)
+    {
+        var state = parts.Session.Store.Read().State;
+        var found = new List<MachineNeed>();
+        foreach (var proxy in state.Running.Assignments.On(new NodeId(parts.Session.NodeId)).Where(held => held.Spec.Traffic.Length > 0 && state.Running.IsServing(held)))
+        {
+            if (proxy.Ports.FirstOrDefault(port => port.Key == Port || port.Value == UsualPort) is { Key: { } name } port)
+            {
+                var target = new ProbeTarget(() => parts.Self.Bind, proxy.Ports, new Dictionary<string, string>(), "/", "", null) { Published = [.. proxy.Spec.Ports.Where(item => item.Inside is not null)] };
+                found.AddRange(await LookAsync(target.AddressOf(name), port.Value, RouteTable.Of(state).Select(route => route.Host).Take(MostHosts), parts.Session.Time.Now, ended).ConfigureAwait(false));
+            }
         }
+
+        _ending = [.. found.Distinct()];
     }
 
     /// <summary>Asks a proxy, once for each certificate that it has. One that is for other names says nothing: the name may not lead here yet.</summary>

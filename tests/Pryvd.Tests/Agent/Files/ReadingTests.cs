@@ -132,7 +132,7 @@ public sealed class ReadingTests : IDisposable
 
         var configuration = await Configure(Read(order));
         Assert.Equal("", configuration.Problem);
-        Assert.Contains("stays as it was: line 1: variable smtp.host is not set", configuration.Note, StringComparison.Ordinal);
+        Assert.Contains("still in use: line 1: variable smtp.host is not set", configuration.Note, StringComparison.Ordinal);
         Assert.Equal("mail", Folder.Read(order, order.Spec.Files[0]));
     }
 

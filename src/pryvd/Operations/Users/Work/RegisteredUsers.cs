@@ -3,6 +3,7 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Pryv.V1;
 using Pryvd.Agent.Runner;
+using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Users;
@@ -33,16 +34,13 @@ internal sealed class RegisteredUsers(AgentParts parts)
 
     private ClusterState State => parts.Session.Store.Read().State;
 
-    public async Task RunAsync(CancellationToken cancel)
-    {
-        while (true)
-        {
-            foreach (var held in Listing().Where(held => _due.GetValueOrDefault(held.Instance) <= Stopwatch.GetTimestamp()))
-            {
-                await TryAsync(held, cancel).ConfigureAwait(false);
-            }
+    public PeriodicTask Periodic => new("the listing of new users", Pace, RunOnceAsync);
 
-            await Task.Delay(Pace, cancel).ConfigureAwait(false);
+    private async Task RunOnceAsync(CancellationToken cancel)
+    {
+        foreach (var held in Listing().Where(held => _due.GetValueOrDefault(held.Instance) <= Stopwatch.GetTimestamp()))
+        {
+            await TryAsync(held, cancel).ConfigureAwait(false);
         }
     }
 

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Runner;
+using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 
@@ -22,17 +23,15 @@ internal sealed class SettledHomes(AgentParts parts)
     /// <summary>Who lives where, and what runs, when nothing was left to do; without a change there still is not.</summary>
     private object? _seen;
 
-    public async Task RunAsync(CancellationToken cancel)
+    public PeriodicTask Periodic => new("the tracking of removed users", Pace, RunOnceAsync) { DelaysFirstRun = true };
+
+    private async Task RunOnceAsync(CancellationToken cancel)
     {
-        while (true)
+        var state = parts.Session.Store.Read().State;
+        object now = (state.UserCounts, state.UserReplicas, state.Running);
+        if (!now.Equals(_seen))
         {
-            await Task.Delay(Pace, cancel).ConfigureAwait(false);
-            var state = parts.Session.Store.Read().State;
-            object now = (state.UserCounts, state.UserReplicas, state.Running);
-            if (!now.Equals(_seen))
-            {
-                _seen = await LookAsync(state, cancel).ConfigureAwait(false) ? now : null;
-            }
+            _seen = await LookAsync(state, cancel).ConfigureAwait(false) ? now : null;
         }
     }
 

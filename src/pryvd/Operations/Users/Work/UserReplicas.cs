@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Pryv.Internal.V1;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
+using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Users;
@@ -32,21 +33,18 @@ internal sealed class UserReplicas(AgentParts parts, LocalStore local)
 
     private ClusterState State => parts.Session.Store.Read().State;
 
-    public async Task RunAsync(CancellationToken cancel)
+    public PeriodicTask Periodic => new("the replication of user data", Pace, RunOnceAsync);
+
+    private async Task RunOnceAsync(CancellationToken cancel)
     {
-        while (true)
+        foreach (var replica in State.UserReplicas.Count == 0 ? [] : State.UserReplicas.All.Where(IsHere))
         {
-            foreach (var replica in State.UserReplicas.Count == 0 ? [] : State.UserReplicas.All.Where(IsHere))
-            {
-                await TryAsync(replica, () => FollowAsync(replica, cancel), cancel).ConfigureAwait(false);
-            }
+            await TryAsync(replica, () => FollowAsync(replica, cancel), cancel).ConfigureAwait(false);
+        }
 
-            foreach (var replica in _begun.Values.Where(replica => !IsWanted(replica)).ToList())
-            {
-                await TryAsync(replica, () => DeleteAsync(replica, cancel), cancel).ConfigureAwait(false);
-            }
-
-            await Task.Delay(Pace, cancel).ConfigureAwait(false);
+        foreach (var replica in _begun.Values.Where(replica => !IsWanted(replica)).ToList())
+        {
+            await TryAsync(replica, () => DeleteAsync(replica, cancel), cancel).ConfigureAwait(false);
         }
     }
 

@@ -1,0 +1,67 @@
+using System.Runtime.Versioning;
+using Microsoft.Extensions.Logging;
+using Pryvd.Agent;
+using Pryvd.Agent.Artifacts;
+using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Facts;
+using Pryvd.Agent.Images;
+using Pryvd.Api;
+using Pryvd.Collecting;
+using Pryvd.Guard;
+using Pryvd.Hosting;
+using Pryvd.Membership;
+using Pryvd.Model;
+using Pryvd.Operations.Work;
+
+namespace Pryvd;
+
+/// <summary>The objects that live as long as the daemon: its membership, its agent, and the connection to the guard.</summary>
+[SupportedOSPlatform("linux")]
+internal sealed class NodeServices : IAsyncDisposable
+{
+    private readonly GuardDriver _driver;
+
+    /// <param name="isService">Whether systemd runs this daemon.</param>
+    public NodeServices(DaemonOptions options, ILogger logger, bool isService)
+    {
+        Host = new NodeHost(options, TimeProvider.System, logger, () => Agent!);
+        Leader = new LeaderCalls(Host);
+        Artifacts = ArtifactStore.Of(Host);
+        Health = new NodeHealth(Host);
+        _driver = new GuardDriver(options.DataDir);
+        var driver = new DriverWhenNeeded(_driver, GuardFolder.In(options.DataDir).Path);
+        Agent = new NodeAgent(Host, Leader, Artifacts, driver, new NodeImages(options.ContainerEngine))
+        {
+            Operations = NodeOperations.RunAsync,
+            BackupRepositoryCheck = PlaceTrial.RunAsync,
+            IsService = isService,
+        };
+    }
+
+    public NodeHost Host { get; }
+
+    public LeaderCalls Leader { get; }
+
+    public ArtifactStore Artifacts { get; }
+
+    public NodeHealth Health { get; }
+
+    public NodeAgent Agent { get; }
+
+    /// <param name="dashboardCertificateExpiry">Null if the dashboard has no certificate.</param>
+    public void RegisterSessionTasks(OwnLog daemonLog, DateTimeOffset? dashboardCertificateExpiry)
+    {
+        new SessionTasks(Host, Leader, Agent, () => MachineTags(dashboardCertificateExpiry)).Register();
+        Host.Started += session => _ = Host.SuperviseAsync(session, new LogSender(Host, session, daemonLog).RunAsync());
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        Agent.Dispose();
+        return _driver.DisposeAsync();
+    }
+
+    private TagSet MachineTags(DateTimeOffset? dashboardCertificateExpiry) =>
+        (_driver.OtherRelease is { } release ? OtherGuard.TagOf(release) : TagSet.Empty).With(ReturnedProject.TagOf(Agent.Returned))
+            .With(MachineNeed.TagOf(MachineLook.Of(Host.Session, Agent.Parts, dashboardCertificateExpiry)));
+}

@@ -1,0 +1,82 @@
+using System.Runtime.Versioning;
+using Pryvd.Agent;
+using Pryvd.Api;
+using Pryvd.Collecting;
+using Pryvd.Discovery;
+using Pryvd.Leader;
+using Pryvd.Membership;
+using Pryvd.Model;
+using Pryvd.Notify.Sending;
+using Pryvd.Sessions;
+
+namespace Pryvd;
+
+/// <summary>Registers the leader's request handlers, and starts the background tasks of each session of this node.</summary>
+/// <param name="agent">Null for a node that runs no instances.</param>
+/// <param name="machineTags">Returns the warnings that this node reports about its machine.</param>
+[SupportedOSPlatform("linux")]
+internal sealed class SessionTasks(NodeHost host, LeaderCalls leader, NodeAgent? agent, Func<TagSet> machineTags)
+{
+    private static readonly TimeSpan IntegrityCheckDelay = TimeSpan.FromSeconds(5);
+
+    private readonly Members _members = new(host);
+    private readonly CurrentOverseer _overseer = new(host);
+
+    /// <summary>Discovery commands and notification commands run under the guard, as instances do.</summary>
+    private RunCommand CommandRunner => agent is null ? RejectCommand : agent.RunCommandAsync;
+
+    public void Register()
+    {
+        _members.Register(leader);
+        _overseer.Register(leader);
+        new Admissions(host, _members, _overseer).Register(leader);
+        new ComponentPlans(_overseer).Register(leader);
+        SelfReport.Register(leader, host);
+        new ReceiverCalls(host, leader, CommandRunner).Register();
+        host.Started += Start;
+    }
+
+    private static Task<(string Output, string? Problem)> RejectCommand(IReadOnlyList<string> command, TimeSpan timeout, int maxOutput, CancellationToken cancel) =>
+        Task.FromResult<(string, string?)>(("", "was not run: this node runs no commands"));
+
+    /// <summary>The check reads every row, so it waits until the busiest part of the start is over.</summary>
+    private static async Task CheckIntegrityAsync(ClusterSession session)
+    {
+        await Task.WhenAny(session.Ended, Task.Delay(IntegrityCheckDelay));
+        if (!session.Ended.IsCompleted)
+        {
+            await Task.Run(session.Store.RequireUndamaged);
+        }
+    }
+
+    private void Start(ClusterSession session)
+    {
+        var memberTasks = session is MemberSession member ? StartMemberTasks(member) : [];
+        foreach (var task in memberTasks.Concat(StartNodeTasks(session)))
+        {
+            _ = host.SuperviseAsync(session, task);
+        }
+    }
+
+    /// <summary>These tasks run on every Raft member. Most of them act only while the member is the leader.</summary>
+    private Task[] StartMemberTasks(MemberSession session) =>
+    [
+        session.Faults.KeepAsync("the leader's duties", new LeaderDuties(host, session, _members, _overseer, CommandRunner).RunAsync, session.Ended),
+        session.Faults.KeepAsync(TimingFollower.Of(session).Periodic, session.Ended),
+        _overseer.RunAsync(session),
+        new Notifying(host, session, leader, CommandRunner).RunAsync(),
+    ];
+
+    private Task[] StartNodeTasks(ClusterSession session)
+    {
+        var report = new SelfReport(host, session, leader, machineTags, () => LogStore.HasLines(host.Options.DataDir));
+        return
+        [
+            session.Faults.KeepAsync(new Renewal(host, session, leader).Periodic, session.Ended),
+            session.Faults.KeepAsync(report.Periodic, session.Ended),
+            session.Faults.KeepAsync(new PeerSeeking(host, session).Periodic, session.Ended),
+            agent?.RunAsync(session) ?? Task.CompletedTask,
+            CheckIntegrityAsync(session),
+        ];
+    }
+}

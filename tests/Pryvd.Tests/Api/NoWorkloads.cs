@@ -1,0 +1,35 @@
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Membership;
+using Pryvd.Model.Components;
+using Pryvd.Rpc;
+
+namespace Pryvd.Tests.Api;
+
+/// <summary>The workloads of a test node that has no agent.</summary>
+internal sealed class NoWorkloads : IWorkloads
+{
+    public static readonly NoWorkloads Instance = new();
+
+    public Task<DecideDataReply> DecideDataAsync(DecideDataRequest request, CancellationToken cancel) => throw NoComponents();
+
+    public Task<RenderInstanceReply> RenderAsync(RenderInstanceRequest request, CancellationToken cancel) => throw NoComponents();
+
+    public Task<ReadPartsReply> ReadPartsAsync(ReadPartsRequest request, CancellationToken cancel) => Task.FromResult(new ReadPartsReply());
+
+    public Task<RestartPartReply> RestartPartAsync(RestartPartRequest request, CancellationToken cancel) => throw NoComponents();
+
+    public Task RunProgramAsync(ProgramOrder order, IAsyncStreamReader<ProgramInput> from, IServerStreamWriter<ProgramOutput> to, CancellationToken over) => throw NoComponents();
+
+    public Task EndRunsAsync() => Task.CompletedTask;
+
+    public Task<string> CheckBackupRepositoryAsync(CancellationToken cancel) => Task.FromResult("");
+
+    public IReadOnlyList<HostTraffic> ReadTraffic() => [];
+
+    public IReadOnlyCollection<KeyValuePair<InstanceId, StandbyCopy>> ReadStandbys() => [];
+
+    public GetFiguresReply ReadMetrics(GetFiguresRequest request) => new();
+
+    private static RpcException NoComponents() => Errors.Conflict("This node runs no components.");
+}
