@@ -59,6 +59,9 @@ public sealed partial record BackupOrder
     /// <summary>When backups are made, which decides when old ones are deleted.</summary>
     public string Schedule { get; init; } = "";
 
+    /// <summary>The instances that the cluster has. Null in orders of a daemon before 0.5.</summary>
+    public BackupSubjects? Subjects { get; init; }
+
     /// <summary>The cluster's time when the process was started, in milliseconds since 1970; 0 where nobody said it.</summary>
     public long TimeMs { get; init; }
 

@@ -40,7 +40,8 @@ public static class BackupProcess
             {
                 BackupOrder.Save => await SaveAsync(new Saving(repository, say) { Now = Now }, order, Environment.CurrentDirectory, around, say, cancel).ConfigureAwait(false),
                 BackupOrder.Fetch => await new Fetching(repository, say).RunAsync(order.Copy, order.Target, cancel).ConfigureAwait(false),
-                BackupOrder.Tidy => await new Tidying(repository).RunAsync(order.Subject, order.Keep, Now(), cancel).ConfigureAwait(false),
+                BackupOrder.Tidy => await new Tidying(repository) { Subjects = order.Subjects ?? BackupSubjects.Unknown }
+                    .RunAsync(order.Subject, order.Keep, Now(), cancel).ConfigureAwait(false),
                 BackupOrder.Forget => await new Forgetting(repository, say).RunAsync(order, Now(), cancel).ConfigureAwait(false),
                 _ => throw new JsonException($"'{order.Action}' is nothing that this version does."),
             });

@@ -50,13 +50,43 @@ public sealed class Copies(Repository repository)
     public async Task DeleteAsync(IEnumerable<SavedCopy> copies, Action<string> say, CancellationToken cancel)
     {
         await OpenAsync(cancel).ConfigureAwait(false);
-        var restic = new Restic(repository) { Say = say };
-        foreach (var some in copies.Chunk(MostAtOnce))
+        await ForgetAsync([.. copies.Select(copy => copy.Id)], say, cancel);
+
+        // By default restic leaves up to 5% of unused data, which could be the data of an erased user.
+        await new Restic(repository) { Say = say }.AskAsync(["prune", "--max-unused", "0"], cancel);
+    }
+
+    /// <summary>Deletes backups but not their data, and checks that they are gone: restic's exit code does not prove it.</summary>
+    /// <exception cref="ResticException">Some are still there.</exception>
+    public async Task ForgetAsync(IReadOnlyCollection<string> ids, Action<string> say, CancellationToken cancel)
+    {
+        if (ids.Count == 0)
         {
-            await restic.AskAsync(["forget", .. some.Select(copy => copy.Id)], cancel).ConfigureAwait(false);
+            return;
         }
 
-        await restic.AskAsync(["prune"], cancel).ConfigureAwait(false);
+        var restic = new Restic(repository) { Say = say };
+        foreach (var some in ids.Chunk(MostAtOnce))
+        {
+            await restic.AskAsync(["forget", .. some], cancel);
+        }
+
+        // Restic 0.14 names a new backup only by the start of its id.
+        var present = await ListIdsAsync(cancel);
+        var remaining = ids.Count(id => Array.Exists(present, other => other.StartsWith(id, StringComparison.Ordinal)));
+        if (remaining > 0)
+        {
+            throw new ResticException(
+                $"{remaining} of {ids.Count} backups are still at {repository.Place} after restic deleted them. "
+                + "Check whether the server permits deletions.");
+        }
+    }
+
+    /// <summary>The ids of all backups at the place, in full.</summary>
+    internal async Task<string[]> ListIdsAsync(CancellationToken cancel)
+    {
+        var answer = await new Restic(repository).AskAsync(["list", "snapshots", "--no-lock"], cancel);
+        return answer.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
     }
 
     private Task OpenAsync(CancellationToken cancel) => new Restic(repository) { Patience = Patience }.AskAsync(["cat", "config", "--no-lock"], cancel);

@@ -18,8 +18,12 @@ internal sealed class Forgetting(Repository repository, Action<string> say)
         var own = all.Where(copy => copy.Subject == order.Subject).ToList();
         await copies.DeleteAsync(own, say, cancel).ConfigureAwait(false);
         var settings = new BackupSettings { To = "", Schedule = order.Schedule, ScheduledMs = 0, Keep = order.Keep, Rate = 0 };
-        return string.Join(Separator, order.Paths.Select(name => all.Where(copy => copy.Subject == name).ToList()).Where(some => some.Count > 0).Select(some => Words(some, Retention.EndOf(settings, some.Select(copy => copy.Time), now)))
-            .Prepend(own.Count.ToString(CultureInfo.InvariantCulture)));
+        var left = all.Where(copy => order.Paths.Contains(copy.Subject)).ToList();
+        var expiry = Retention.ExpiryTimes(settings, left, order.Subjects ?? BackupSubjects.Unknown, now);
+        var lines = order.Paths.Select(name => left.FindAll(copy => copy.Subject == name))
+            .Where(some => some.Count > 0)
+            .Select(some => Words(some, some.TrueForAll(copy => expiry.ContainsKey(copy.Id)) ? some.Max(copy => expiry[copy.Id]) : null));
+        return string.Join(Separator, lines.Prepend(own.Count.ToString(CultureInfo.InvariantCulture)));
     }
 
     private static string Words(List<SavedCopy> some, DateTimeOffset? end) => string.Create(

@@ -93,9 +93,11 @@ internal sealed class Restic(Repository repository)
         var cancel = over.Token;
         using var process = Start([.. repository.Options, .. arguments], folder);
         var (errors, isReadOnly, isUnread, patience) = (new StringBuilder(), false, false, Patience);
+        var isDeletionRefused = false;
         var listening = Task.WhenAll(ReadAsync(process.StandardOutput, hear), ReadAsync(process.StandardError, line =>
         {
             Keep(errors, line);
+            isDeletionRefused |= arguments[0] is "forget" or "prune" && ResticWords.IsDeletionRefused(line);
 
             // It would try to write for a quarter of an hour.
             isReadOnly |= ResticWords.IsReadOnly(line);
@@ -134,8 +136,12 @@ internal sealed class Restic(Repository repository)
         await listening.ConfigureAwait(false);
         return process.ExitCode switch
         {
+            // Restic ignores some failed deletions, and has exit code 3 for others.
+            _ when isDeletionRefused => throw new ResticException(
+                $"Deleting data at {repository.Place} failed, so it is still there. Check whether the server permits deletions. "
+                + $"restic said: {Model.BackupSettings.Masked(ResticWords.Last(errors.ToString()))}"),
             0 => "",
-            Incomplete => errors.ToString(),
+            Incomplete when arguments[0] == "backup" => errors.ToString(),
             _ => throw new ResticException(ResticWords.Explain(errors.ToString(), repository.Place)) { IsMissing = ResticWords.IsMissing(errors.ToString()), IsLocked = ResticWords.IsLocked(errors.ToString()) },
         };
     }

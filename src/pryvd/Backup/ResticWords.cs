@@ -62,6 +62,9 @@ internal static partial class ResticWords
     /// <summary>Whether a line says that the backup will lack a file. Errors of the scan, which only counts files for the progress, say nothing of that.</summary>
     public static bool IsUnread(string line) => Message(line, "error") is { } message && message.TryGetProperty("during", out var during) && during.ValueEquals("archival") && !IsVanished(line);
 
+    /// <summary>Whether a line says that a file of the repository could not be deleted.</summary>
+    public static bool IsDeletionRefused(string line) => line.StartsWith("unable to remove ", StringComparison.Ordinal);
+
     public static bool IsLocked(string errors) => errors.Contains(Locked, StringComparison.Ordinal);
 
     /// <summary>Whether the place answers and has no backups.</summary>

@@ -1,9 +1,8 @@
-using System.Globalization;
 using Pryvd.Model;
 
 namespace Pryvd.Backup;
 
-/// <summary>When the policy of a cluster deletes backups that there are now, as long as its schedule is carried out.</summary>
+/// <summary>Decides which backups are deleted, and predicts when. Both use <see cref="BackupSeries.Thin"/>.</summary>
 public static class Retention
 {
     /// <summary>Hourly backups of eleven years; whoever keeps them for longer gets no date.</summary>
@@ -14,6 +13,9 @@ public static class Retention
 
     /// <summary>A century is as good as for ever, and a policy can name times that no calendar has.</summary>
     private const int MostDays = 36_525;
+
+    /// <summary>The last backup of a deleted component, and the last incomplete one, are kept at least this long.</summary>
+    private static readonly TimeSpan MinAgeOfLast = TimeSpan.FromDays(30);
 
     /// <summary>For how long there may be copies of what was deleted; null for ever.</summary>
     public static TimeSpan? Longest(BackupSettings settings)
@@ -31,57 +33,72 @@ public static class Retention
         _ => 1,
     };
 
-    /// <param name="settings">The policy and the schedule.</param>
-    /// <param name="made">When the backups were made, all of one instance.</param>
+    /// <summary>Returns the backups that the policy deletes now.</summary>
+    /// <param name="keep">The policy, such as <c>daily=7 weekly=4</c>. The empty policy keeps everything.</param>
+    /// <param name="copies">All backups of one cluster.</param>
+    /// <param name="subjects">The instances that the cluster has.</param>
     /// <param name="now">The cluster's time.</param>
-    /// <returns>When the last of them is deleted; null when that never happens by itself.</returns>
-    public static DateTimeOffset? EndOf(BackupSettings settings, IEnumerable<DateTimeOffset> made, DateTimeOffset now)
+    public static IReadOnlyList<SavedCopy> Expired(string keep, IReadOnlyList<SavedCopy> copies, BackupSubjects subjects, DateTimeOffset now) =>
+        keep.Length == 0 ? [] : [.. AllSeries(keep, copies, subjects).SelectMany(series => series.Thin(now))];
+
+    /// <summary>Predicts when each backup is deleted, by applying the policy after each scheduled backup.</summary>
+    /// <param name="settings">The policy and the schedule.</param>
+    /// <param name="copies">All backups of one cluster.</param>
+    /// <param name="subjects">The instances that the cluster has.</param>
+    /// <param name="now">The cluster's time.</param>
+    /// <returns>The times by backup id. Backups that the schedule never deletes are absent.</returns>
+    public static IReadOnlyDictionary<string, DateTimeOffset> ExpiryTimes(
+        BackupSettings settings, IReadOnlyList<SavedCopy> copies, BackupSubjects subjects, DateTimeOffset now)
     {
-        var kept = new List<List<Rule>>();
-        foreach (var time in made.Order())
+        var times = new Dictionary<string, DateTimeOffset>(StringComparer.Ordinal);
+        var open = settings.Keep.Length == 0 ? [] : AllSeries(settings.Keep, copies, subjects);
+        foreach (var time in Schedule.After(settings, now).Take(MostFuture))
         {
-            kept.ForEach(rules => rules.RemoveAll(rule => rule.IsOverWith(time)));
-            kept.Add([.. BackupSettings.Kept(settings.Keep).Select(rule => new Rule(rule.Age, rule.Count, time))]);
-        }
-
-        // What no rule keeps is deleted with the next backup.
-        foreach (var time in settings.Keep.Length > 0 ? Schedule.After(settings, now).Take(MostFuture) : [])
-        {
-            kept.ForEach(rules => rules.RemoveAll(rule => rule.IsOverWith(time)));
-            kept.RemoveAll(rules => rules.Count == 0);
-            if (kept.Count == 0)
+            if (open.Count == 0)
             {
-                return time;
+                break;
             }
+
+            foreach (var series in open)
+            {
+                series.AddScheduled(time);
+                series.Thin(time).ForEach(copy => times[copy.Id] = time);
+            }
+
+            open.RemoveAll(series => series.IsSettled(time));
         }
 
-        return null;
+        return times;
     }
 
-    /// <summary>A rule such as <c>daily=7</c> for one backup: it keeps the last of each day, of the seven newest days that have one.</summary>
-    private sealed class Rule(string age, int count, DateTimeOffset made)
+    private static List<BackupSeries> AllSeries(string keep, IReadOnlyList<SavedCopy> copies, BackupSubjects subjects)
     {
-        private readonly string _own = SpanOf(age, made);
-        private string _last = SpanOf(age, made);
-        private int _newer;
-
-        /// <summary>To be told of each later backup, in their order.</summary>
-        public bool IsOverWith(DateTimeOffset later)
+        var rules = BackupSettings.Kept(keep).ToList();
+        var complete = copies.Where(copy => !copy.IsIncomplete).ToLookup(copy => copy.Subject, copy => copy.Time);
+        var all = new List<BackupSeries>();
+        foreach (var group in copies.GroupBy(copy => (copy.Subject, copy.IsIncomplete)))
         {
-            var span = SpanOf(age, later);
-            _newer += span == _last ? 0 : 1;
-            _last = span;
-            return span == _own || _newer >= count;
+            var status = subjects.StatusOf(group.Key.Subject);
+            var isGone = status is SubjectStatus.ScaledDown or SubjectStatus.Deleted;
+
+            // A series that gets no new backups would never thin out, so it ages with the backups that are still made.
+            IEnumerable<DateTimeOffset> successors = [];
+            if (isGone)
+            {
+                successors = complete[SavedCopy.ClusterSubject];
+            }
+            else if (group.Key.IsIncomplete)
+            {
+                successors = complete[group.Key.Subject];
+            }
+
+            all.Add(new BackupSeries(rules, group, successors)
+            {
+                IsScheduled = status != SubjectStatus.Unscheduled,
+                MinAgeOfNewest = status == SubjectStatus.Deleted || group.Key.IsIncomplete ? MinAgeOfLast : TimeSpan.Zero,
+            });
         }
 
-        private static string SpanOf(string age, DateTimeOffset time) => age switch
-        {
-            "hourly" => time.UtcDateTime.ToString("yyyyMMddHH", CultureInfo.InvariantCulture),
-            "daily" => time.UtcDateTime.ToString("yyyyMMdd", CultureInfo.InvariantCulture),
-            "weekly" => string.Create(CultureInfo.InvariantCulture, $"{ISOWeek.GetYear(time.UtcDateTime)}-{ISOWeek.GetWeekOfYear(time.UtcDateTime)}"),
-            "monthly" => time.UtcDateTime.ToString("yyyyMM", CultureInfo.InvariantCulture),
-            "yearly" => time.UtcDateTime.ToString("yyyy", CultureInfo.InvariantCulture),
-            _ => time.UtcTicks.ToString(CultureInfo.InvariantCulture),
-        };
+        return all;
     }
 }

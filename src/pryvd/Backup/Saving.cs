@@ -40,7 +40,13 @@ internal sealed class Saving(Repository repository, Action<string> say)
             throw new ResticException($"Some files could not be read. Backup {Result().Copy[..8]} has all others and is marked as incomplete: {ResticWords.Last(all.Length > 0 ? all : unread)}");
         }
 
-        return Result();
+        var result = Result();
+        if (!(await new Copies(repository).ListIdsAsync(cancel)).Any(id => id.StartsWith(result.Copy, StringComparison.Ordinal)))
+        {
+            throw new ResticException($"restic reported backup {result.Copy[..8]} as saved, but {repository.Place} does not have it.");
+        }
+
+        return result;
 
         Task<string> SaveAsync(string name, string[] parent, bool isWhole) =>
             new Restic(repository) { Say = say, Input = string.Concat(order.Paths.Select(path => path + '\0')), EndsAtUnread = isWhole }
@@ -48,7 +54,7 @@ internal sealed class Saving(Repository repository, Action<string> say)
     }
 
     /// <summary>Its data stays for the next backup.</summary>
-    public Task ForgetAsync(string copy, CancellationToken cancel) => new Restic(repository).AskAsync(["forget", copy], cancel);
+    public Task ForgetAsync(string copy, CancellationToken cancel) => new Copies(repository).ForgetAsync([copy], say, cancel);
 
     /// <summary>Restic may have kept the backup in the moment before it was ended. So nobody can cancel this.</summary>
     /// <param name="order">What was to be saved.</param>
@@ -76,7 +82,7 @@ internal sealed class Saving(Repository repository, Action<string> say)
     /// <summary>The backup before may be deleted by now, and then all is read again.</summary>
     private async Task<string[]> SinceAsync(string? before, CancellationToken cancel) => before is null ? []
         : ResticWords.CanIgnoreChanges(await new Restic(repository).AskAsync(["version"], cancel).ConfigureAwait(false))
-            && (await new Copies(repository).ListAsync(cancel).ConfigureAwait(false)).Any(copy => copy.Id == before) ? ["--parent", before, "--ignore-ctime"]
+            && (await new Copies(repository).ListAsync(cancel).ConfigureAwait(false)).Any(copy => copy.Id.StartsWith(before, StringComparison.Ordinal)) ? ["--parent", before, "--ignore-ctime"]
         : ["--force"];
 
     private void Hear(string line)

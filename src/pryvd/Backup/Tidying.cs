@@ -1,22 +1,25 @@
-using Pryvd.Model;
-
 namespace Pryvd.Backup;
 
 /// <summary>Deletes old backups of this cluster, of each subject for itself, and the pieces that no other one needs.</summary>
 internal sealed class Tidying(Repository repository)
 {
+    /// <summary>The instances that the cluster has.</summary>
+    public BackupSubjects Subjects { get; init; } = BackupSubjects.Unknown;
+
     /// <param name="cluster">Whose backups they are.</param>
     /// <param name="keep">The policy.</param>
-    /// <param name="now">The cluster's time. A backup of a later one has it from a clock that was wrong, and takes no place of a good one: so many more are kept.</param>
+    /// <param name="now">The cluster's time.</param>
     /// <param name="cancel">Ends it.</param>
     /// <returns>What was done, for people.</returns>
     /// <exception cref="ResticException">They are still there.</exception>
     public async Task<string> RunAsync(string cluster, string keep, DateTimeOffset now, CancellationToken cancel)
     {
-        var restic = new Restic(repository);
-        var later = (await new Copies(repository).ListAsync(cancel).ConfigureAwait(false)).Where(copy => copy.Cluster == cluster && copy.Time > now).GroupBy(copy => copy.Subject).Select(some => some.Count()).DefaultIfEmpty().Max();
-        var kept = BackupSettings.Kept(keep).SelectMany(rule => new[] { $"--keep-{rule.Age}", $"{rule.Count + later}" });
-        await restic.AskAsync(["forget", "--prune", "--group-by", "host", "--tag", SavedCopy.TagOf(cluster), .. kept], cancel).ConfigureAwait(false);
-        return $"kept {keep}";
+        var copies = new Copies(repository);
+        var own = (await copies.ListAsync(cancel)).Where(copy => copy.Cluster == cluster).ToList();
+        var expired = Retention.Expired(keep, own, Subjects, now);
+        await copies.DeleteAsync(expired, _ => { }, cancel);
+        var remaining = own.Except(expired).Select(copy => copy.Subject);
+        var ended = expired.Select(copy => copy.Subject).Except(remaining).ToList();
+        return ended.Count == 0 ? $"kept {keep}" : $"deleted the last backups of {Model.Clip.To(string.Join(", ", ended), 200)} (no longer in the cluster)";
     }
 }

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.IO.MemoryMappedFiles;
 using Pryv.V1;
 using Pryvd.Backup;
+using Pryvd.Backup.Moments;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Tests.Cli;
@@ -66,6 +67,62 @@ public sealed class CopiesTests : IDisposable
 
         await FetchAsync(copy.Id);
         Assert.Equal([3, 3, 3], (await File.ReadAllBytesAsync($"{Back}/mapped"))[..3]);
+    }
+
+    /// <summary>A mapped write can leave size and time unchanged, and ext4 gives the next copy the inode of the previous one.</summary>
+    [ResticFact(mounts: true)]
+    public async Task A_change_that_keeps_size_and_time_is_in_the_next_backup_of_one_moment()
+    {
+        await PrepareAsync();
+        await RunAsync(_folder.Path, "mkdir disk; truncate -s 1G image; mkfs.ext4 -q image; mount -o loop image disk; mkdir disk/home");
+        try
+        {
+            var order = new BackupOrder
+            {
+                Action = BackupOrder.Save, Subject = "core/1", Tags = SavedCopy.TagsOf(Cluster, "n1", 7), Paths = ["."],
+                Beside = _folder.In("disk/beside"), Before = _folder.In("before"),
+            };
+            var modified = DateTime.UtcNow;
+            foreach (var content in new[] { "one", "two" })
+            {
+                await File.WriteAllTextAsync(_folder.In("disk/home/data"), content);
+                File.SetLastWriteTimeUtc(_folder.In("disk/home/data"), modified);
+                var saving = new MomentSaving(new Saving(Open(), _said.Add), order, _folder.In("disk/home"), async (work, stop) =>
+                {
+                    await work(stop);
+                    return null;
+                });
+                Assert.NotNull((await saving.RunAsync(default)).Saved);
+            }
+
+            await FetchAsync((await new Copies(Open()).ListAsync(default))[0].Id);
+            Assert.Equal("two", await File.ReadAllTextAsync($"{Back}/data"));
+        }
+        finally
+        {
+            await RunAsync(_folder.Path, "umount disk");
+        }
+    }
+
+    /// <summary>The server deletes nothing and reports success.</summary>
+    [ResticFact]
+    public async Task A_deletion_that_did_not_happen_is_an_error()
+    {
+        await PrepareAsync();
+        await ShellAsync("echo one >one");
+        var copy = await SaveAsync("core/1");
+        var place = _folder.In("place");
+        await File.WriteAllTextAsync(_folder.In("server"), $"cp -n {place}-snapshots/* {place}/snapshots/; exec /usr/lib/openssh/sftp-server");
+        await RunAsync(_folder.Path, "cp -r place/snapshots place-snapshots");
+        var keeping = new Repository(
+            "server",
+            new Dictionary<string, string>(Key("right")) { [Repository.PlaceVariable] = $"sftp:server:{place}" },
+            ["-o", $"sftp.command=sh {_folder.In("server")}"]);
+
+        await Assert.ThrowsAsync<ResticException>(() => new Copies(keeping).DeleteAsync([copy], _said.Add, default));
+
+        await new Copies(Open()).DeleteAsync([copy], _said.Add, default);
+        Assert.Empty(await new Copies(Open()).ListAsync(default));
     }
 
     /// <summary>It is there all the same, and restic compares with it.</summary>

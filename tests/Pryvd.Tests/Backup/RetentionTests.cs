@@ -1,5 +1,6 @@
 using Pryvd.Backup;
 using Pryvd.Model;
+using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Backup;
 
@@ -20,8 +21,72 @@ public sealed class RetentionTests
         var settings = new BackupSettings { To = "", Schedule = schedule, ScheduledMs = 0, Keep = keep, Rate = 0 };
         DateTimeOffset[] made = [Now.AddDays(-22), Now.AddDays(-1), Now.AddHours(-1)];
 
-        Assert.Equal(end, Retention.EndOf(settings, made, Now)?.ToString("yyyy-MM-dd HH:mm", System.Globalization.CultureInfo.InvariantCulture));
+        Assert.Equal(end, EndOf(settings, [.. made.Select(time => Copy("core/0", time))])?.ToString("yyyy-MM-dd HH:mm", System.Globalization.CultureInfo.InvariantCulture));
     }
+
+    /// <summary>core/0 is saved, core/1 exists without scheduled backups, core/2 was scaled away, and old/0 was deleted.</summary>
+    [Theory]
+    [InlineData("last=1")]
+    [InlineData(BackupSettings.UsualKeep)]
+    [InlineData("hourly=5 weekly=3")]
+    [InlineData("daily=7 monthly=12 yearly=2")]
+    public void Each_backup_is_deleted_exactly_when_that_was_predicted(string keep)
+    {
+        var random = new Random(keep.Length);
+        string[] subjects = ["cluster", "core/0", "core/1", "core/2", "old/0", "user/old/ana"];
+        var copies = subjects.SelectMany(subject => Enumerable.Range(0, 20).Select(_ => Copy(subject, Now.AddHours(-random.Next(9_000))))).ToList();
+        var original = copies.Select(copy => copy.Id).ToHashSet();
+        var settings = new BackupSettings { To = "", Schedule = "0 3 * * *", ScheduledMs = 0, Keep = keep, Rate = 0 };
+        var predicted = Retention.ExpiryTimes(settings, copies, Subjects, Now);
+
+        var deleted = new Dictionary<string, DateTimeOffset>();
+        foreach (var time in Schedule.After(settings, Now).Take(800))
+        {
+            copies.AddRange([Copy("cluster", time), Copy("core/0", time)]);
+            foreach (var copy in Retention.Expired(keep, copies, Subjects, time))
+            {
+                copies.Remove(copy);
+                deleted[copy.Id] = time;
+            }
+        }
+
+        Assert.Equal(predicted.OrderBy(item => item.Key), deleted.Where(item => original.Contains(item.Key)).OrderBy(item => item.Key));
+        Assert.Equal(["core/1"], copies.Where(copy => original.Contains(copy.Id)).Select(copy => copy.Subject).Distinct());
+    }
+
+    [Theory]
+    [InlineData("core/0", 9_000, false)]
+    [InlineData("core/1", 9_000, false)]
+    [InlineData("user/core/ana", 9_000, false)]
+    [InlineData("core/2", 1, true)]
+    [InlineData("old/0", 29, false)]
+    [InlineData("old/0", 30, true)]
+    public void The_last_backup_is_deleted_only_if_its_instance_is_gone(string subject, int ageInDays, bool isDeleted)
+    {
+        SavedCopy[] copies = [Copy(subject, Now.AddDays(-ageInDays)), Copy("cluster", Now)];
+
+        Assert.Equal(isDeleted, Retention.Expired("last=1", copies, Subjects, Now).Any());
+        Assert.Empty(Retention.Expired("last=1", copies, BackupSubjects.Unknown, Now));
+        Assert.Empty(Retention.Expired("", copies, Subjects, Now));
+    }
+
+    [Fact]
+    public void The_oldest_backup_stays_while_a_rule_has_unused_slots()
+    {
+        var first = new DateTimeOffset(2027, 1, 4, 3, 0, 0, TimeSpan.Zero);
+        var settings = new BackupSettings { To = "", Schedule = "0 3 * * *", ScheduledMs = 0, Keep = BackupSettings.UsualKeep, Rate = 0 };
+
+        var times = Retention.ExpiryTimes(settings, [Copy("core/0", first)], Subjects, first);
+
+        Assert.Equal(new DateTimeOffset(2027, 6, 1, 3, 0, 0, TimeSpan.Zero), Assert.Single(times).Value);
+    }
+
+    private static BackupSubjects Subjects => BackupSubjects.Create([new InstanceId("core", 0)], [new InstanceId("core", 1), new InstanceId("core", 3)]);
+
+    private static SavedCopy Copy(string subject, DateTimeOffset time) => new($"{Guid.NewGuid():N}", subject, "prod", "n1", 1, time, null);
+
+    private static DateTimeOffset? EndOf(BackupSettings settings, SavedCopy[] copies) =>
+        Retention.ExpiryTimes(settings, copies, Subjects, Now) is var times && times.Count == copies.Length ? times.Values.Max() : null;
 
     [Theory]
     [InlineData("daily=7 weekly=4", 211)]

@@ -9,9 +9,12 @@ public sealed class ArtifactException(string message, bool isFinal = false, Exce
 
     public bool IsFinal { get; } = isFinal;
 
+    /// <summary>Whether the disk has too little free space.</summary>
+    public bool IsDiskFull { get; init; }
+
     /// <summary>Explains a failed write to people.</summary>
     public static ArtifactException Of(IOException failure, string what, string path) => IsFull(failure)
-        ? new ArtifactException($"{what}: the disk of {path} is full. Free some space there, or lower artifact_space_mb; it is tried again.", false, failure)
+        ? new ArtifactException($"{what}: the disk of {path} is full. Free some space there, or lower artifact_space_mb; it is tried again.", false, failure) { IsDiskFull = true }
         : new ArtifactException($"{what}: {failure.Message}", false, failure);
 
     private static bool IsFull(IOException failure) => (failure.HResult & 0xffff) is NoSpace or QuotaExceeded

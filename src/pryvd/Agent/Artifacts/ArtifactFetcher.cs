@@ -27,6 +27,8 @@ public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyL
     private readonly SemaphoreSlim _slots = new(AtOnce);
     private readonly ConcurrentDictionary<string, Task> _underWay = new(StringComparer.Ordinal);
 
+    public ArtifactStore Store => store;
+
     /// <summary>Returns when the content is here. It is fetched only if it is missing.</summary>
     /// <param name="artifact">What to fetch.</param>
     /// <param name="begun">Called when it has to be fetched.</param>

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Pryvd.Hosting;
 using Pryvd.Sessions;
 
 namespace Pryvd.Agent.Artifacts;
@@ -8,14 +9,34 @@ internal static class ArtifactMirror
 {
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PaceAfterFailure = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan CleanupInterval = TimeSpan.FromSeconds(30);
 
     /// <summary>Runs until it is cancelled.</summary>
     public static async Task RunAsync(ClusterSession session, ArtifactStore store, ArtifactFetcher fetcher, CancellationToken cancel)
     {
+        var cleanup = Deadline.In(CleanupInterval);
         while (true)
         {
+            if (cleanup.IsOver)
+            {
+                cleanup = Deadline.In(CleanupInterval);
+                DeleteUnused(session, store);
+            }
+
             var all = session is MemberSession && await CopyAsync(session, store, fetcher, cancel).ConfigureAwait(false);
             await Task.Delay(all ? Pace : PaceAfterFailure, cancel).ConfigureAwait(false);
+        }
+    }
+
+    private static void DeleteUnused(ClusterSession session, ArtifactStore store)
+    {
+        try
+        {
+            store.DeleteUnused();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            session.Parts.Logger.LogWarning("Unused artifacts could not be deleted: {Reason}", failure.Message);
         }
     }
 

@@ -12,6 +12,12 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
     public override Task<FindArtifactReply> FindArtifact(FindArtifactRequest request, ServerCallContext context)
     {
         var path = ArtifactStore.IsHash(request.Sha256) ? store.Find(request.Sha256) : throw NoHash();
+        if (path is not null)
+        {
+            // The client will not send it, so it must stay until the component names it.
+            store.Touch(request.Sha256);
+        }
+
         return Task.FromResult(path is null ? new FindArtifactReply() : new FindArtifactReply { Found = true, Size = new FileInfo(path).Length });
     }
 

@@ -23,6 +23,12 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
     /// <summary>A component will name a new artifact soon, so it is kept for this long.</summary>
     private static readonly TimeSpan Young = TimeSpan.FromHours(1);
 
+    /// <summary>An artifact that no version of any component names is deleted this long after its last use.</summary>
+    private static readonly TimeSpan MaxUnusedAge = TimeSpan.FromDays(7);
+
+    /// <summary>Below this much free space, or a tenth of the disk, such artifacts are deleted earlier.</summary>
+    private const long MinFreeBytes = 512L << 20;
+
     private readonly Lock _gate = new();
     private readonly HashSet<string> _busy = new(StringComparer.Ordinal);
     private long _reserved;
@@ -86,7 +92,7 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
         var part = Path.Combine(folder, $"{Guid.NewGuid():N}{Part}");
         try
         {
-            await write(part).ConfigureAwait(false);
+            await WithSpaceAsync(() => write(part));
             await using var file = File.Open(part, FileMode.Open, FileAccess.ReadWrite);
             var sha256 = Convert.ToHexStringLower(await SHA256.HashDataAsync(file).ConfigureAwait(false));
             DurableFile.Flush(file.SafeFileHandle, part);
@@ -102,6 +108,44 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
         {
             File.Delete(part);
         }
+    }
+
+    /// <summary>Deletes artifacts that no version names, if they are old or the disk is getting full.</summary>
+    public void DeleteUnused()
+    {
+        lock (_gate)
+        {
+            foreach (var file in Deletable().Where(file => !IsFormer(file) && SinceUse(file) > MaxUnusedAge))
+            {
+                DurableFile.Delete(file.FullName);
+            }
+
+            FreeDisk(0);
+        }
+    }
+
+    /// <summary>Runs a write of unknown size. Each time it finds the disk full, artifacts are deleted and it starts again.</summary>
+    /// <exception cref="ArtifactException">The write failed, and nothing more can be deleted.</exception>
+    public async Task WithSpaceAsync(Func<Task> write)
+    {
+        // The second retry also gives up the artifacts of former versions.
+        foreach (var includeFormer in new[] { false, true })
+        {
+            try
+            {
+                await write();
+                return;
+            }
+            catch (ArtifactException failure) when (failure.IsDiskFull)
+            {
+                if (!DeleteAll(includeFormer) && !DeleteAll(includeFormer: true))
+                {
+                    throw;
+                }
+            }
+        }
+
+        await write();
     }
 
     /// <summary>Checks stored content. Damaged content is removed, and the result is false.</summary>
@@ -131,8 +175,43 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
         }
     }
 
+    private bool DeleteAll(bool includeFormer)
+    {
+        lock (_gate)
+        {
+            var files = Deletable().FindAll(file => includeFormer || !IsFormer(file));
+            files.ForEach(file => DurableFile.Delete(file.FullName));
+            return files.Count > 0;
+        }
+    }
+
+    /// <summary>Artifacts that a rollback could need are deleted only when the new content would not fit otherwise.</summary>
+    private void FreeDisk(long size)
+    {
+        foreach (var file in Deletable())
+        {
+            var disk = new DriveInfo(folder);
+            var margin = IsFormer(file) ? RoomWatch.Kept : Math.Max(MinFreeBytes, disk.TotalSize / 10);
+            if (disk.AvailableFreeSpace >= size + margin)
+            {
+                return;
+            }
+
+            DurableFile.Delete(file.FullName);
+        }
+    }
+
+    /// <summary>In the order in which they are deleted.</summary>
+    private List<FileInfo> Deletable() => !Directory.Exists(folder) ? []
+        : [.. new DirectoryInfo(folder).GetFiles().Where(MayGo).Where(file => SinceUse(file) > Young).OrderBy(IsFormer).ThenByDescending(SinceUse)];
+
+    private bool IsFormer(FileInfo file) => isFormer?.Invoke(file.Name) == true;
+
+    private static TimeSpan SinceUse(FileInfo file) => (DateTime.UtcNow - file.LastAccessTimeUtc).Duration();
+
     private void MakeRoom(long size)
     {
+        FreeDisk(size);
         var files = new DirectoryInfo(folder).GetFiles();
         var used = files.Sum(f => f.Length) + _reserved;
         foreach (var file in files.Where(MayGo).OrderBy(f => isFormer?.Invoke(f.Name) == true).ThenBy(f => f.LastAccessTimeUtc))

@@ -21,7 +21,7 @@ internal sealed class SpareRoom(string folder)
         {
             throw new ArtifactException(
                 $"No room for {Mebibytes(bytes)} MiB on the disk of {folder}: {Mebibytes(free)} MiB are free, and the last {Mebibytes(RoomWatch.Kept)} MiB are left to the log and the state of this node. "
-                + "Free some space there, or lower artifact_space_mb; it is tried again.");
+                + "Free some space there, or lower artifact_space_mb; it is tried again.") { IsDiskFull = true };
         }
     }
 

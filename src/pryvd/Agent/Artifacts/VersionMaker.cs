@@ -54,7 +54,7 @@ internal sealed class VersionMaker(AgentSelf self, ArtifactFetcher fetcher, Unpa
                 staged(VersionStage.Preparing);
             }
 
-            await Task.Run(() => Unpack(folder, spec, artifact), cancel).ConfigureAwait(false);
+            await fetcher.Store.WithSpaceAsync(() => Task.Run(() => Unpack(folder, spec, artifact), cancel));
             if (spec.Prepare.Count > 0)
             {
                 staged(VersionStage.Preparing);
@@ -98,6 +98,7 @@ internal sealed class VersionMaker(AgentSelf self, ArtifactFetcher fetcher, Unpa
         if (spec.Image is not null)
         {
             var facts = images!.Load(artifact!, spec);
+            new OwnedImages(self.Paths).MarkUsed(facts.Id);
             var places = ImageData.Collect(artifact!, NodeImages.Targets(spec.Image.Data, facts.Volumes, spec.Folders), unfinished);
             (facts with { Places = places }).Write(unfinished);
             return;

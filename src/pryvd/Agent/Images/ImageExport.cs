@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Pryv.V1;
 using Pryvd.Agent.Artifacts;
+using Pryvd.Agent.Core;
 using Pryvd.Guard.Containers;
 using Pryvd.Membership;
 using Pryvd.Model.Components;
@@ -20,6 +21,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
 
     private readonly RegistryLogins _logins = new(host, leader);
     private readonly NodeImages _images = new(host.Options.ContainerEngine);
+    private readonly OwnedImages _owned = new(new AgentPaths(host.Folder.Path));
 
     /// <param name="name">Such as redis:7.</param>
     /// <param name="isPulled">Whether the registry is asked though the engine has the image.</param>
@@ -32,6 +34,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         var login = await _logins.OfAsync(name, cancel).ConfigureAwait(false);
         var (image, kept) = await Task.Run(() => Find(engine, name, login, isPulled), cancel).ConfigureAwait(false);
         var id = image.GetProperty("Id").GetString()!;
+        _owned.Renew(id);
         var (sha256, size) = Known(id) ?? await store.TakeAsync(part => Task.Run(() => Write(engine, id, part), cancel)).ConfigureAwait(false);
         return new ArtifactContent { Sha256 = sha256, Size = size, ImageId = id, StopSignal = ImageFacts.StopSignalOf(image.GetProperty("Config")), PresentId = PresentId(name, id), Kept = kept };
     }
@@ -49,7 +52,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         }
     }
 
-    private static (JsonElement Image, string Kept) Find(Engine engine, string name, string login, bool isPulled)
+    private (JsonElement Image, string Kept) Find(Engine engine, string name, string login, bool isPulled)
     {
         var known = engine.Find($"/images/{name}/json");
         if (known is not null && !isPulled)
@@ -57,6 +60,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
             return (known.Value, "");
         }
 
+        var idsBefore = OwnedImages.IdsIn(engine);
         try
         {
             Pull(engine, name, login);
@@ -67,7 +71,9 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
             return (known.Value, refusal.Message);
         }
 
-        return (engine.Find($"/images/{name}/json") ?? throw new EngineException("its registry gave something else."), "");
+        var pulled = engine.Find($"/images/{name}/json") ?? throw new EngineException("its registry gave something else.");
+        _owned.RecordPull(pulled, idsBefore);
+        return (pulled, "");
     }
 
     private static void Pull(Engine engine, string name, string login)

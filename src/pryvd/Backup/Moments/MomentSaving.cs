@@ -46,19 +46,22 @@ internal sealed class MomentSaving(Saving saving, BackupOrder order, string home
     {
         var copy = $"{order.Beside}/home";
         SavedResult? saved = null;
+        IReadOnlySet<ulong> files;
         try
         {
             WholeFolder.Delete(order.Beside);
             Directory.CreateDirectory(order.Beside, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
             Directory.CreateDirectory(copy);
             var before = SavedBefore.Read(order.Before);
-            var tree = new TreeCopy(home, copy, DateTimeOffset.UtcNow, before?.Ended);
+            var tree = new TreeCopy(home, copy, DateTimeOffset.UtcNow, before?.Ended) { SavedIdentities = before?.Files ?? new HashSet<ulong>() };
             if (await TakeAsync(tree, cancel).ConfigureAwait(false) is { } why)
             {
                 return (null, why);
             }
 
-            saved = await saving.RunAsync(order with { Tags = [.. order.Tags, SavedCopy.OneMomentTag] }, copy, before?.Copy, cancel).ConfigureAwait(false);
+            (files, var hasReusedIdentity) = tree.Identities();
+            var parent = hasReusedIdentity ? null : before?.Copy;
+            saved = await saving.RunAsync(order with { Tags = [.. order.Tags, SavedCopy.OneMomentTag] }, copy, parent, cancel).ConfigureAwait(false);
             if (tree.HasLeak())
             {
                 await saving.ForgetAsync(saved.Copy, cancel).ConfigureAwait(false);
@@ -72,7 +75,7 @@ internal sealed class MomentSaving(Saving saving, BackupOrder order, string home
 
         try
         {
-            new SavedBefore(saved.Copy, DateTimeOffset.UtcNow).Write(order.Before);
+            new SavedBefore(saved.Copy, DateTimeOffset.UtcNow, files).Write(order.Before);
         }
         catch (IOException)
         {

@@ -1,3 +1,5 @@
+using System.IO.Hashing;
+using System.Text;
 using Pryvd.Hosting;
 using Pryvd.Model;
 
@@ -42,6 +44,9 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
     private readonly long _mostEntries = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 / BytesOfEntry;
     private long _entries;
 
+    /// <summary>The <see cref="Identities"/> of the previous backup, which copied files must not have again.</summary>
+    public IReadOnlySet<ulong> SavedIdentities { get; init; } = new HashSet<ulong>();
+
     /// <param name="isStill">Whether nothing writes now. Else all that was written is flushed first, because a program that writes to a mapped file changes its times only after that.</param>
     /// <param name="cancel">Gives up; the next time goes on.</param>
     /// <exception cref="IOException">Something cannot be copied, or there is no room.</exception>
@@ -69,6 +74,37 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
         using var root = DiskFolder.Open(copy);
         return HasLeak(root, _root);
     }
+
+    /// <summary>
+    /// A hash of path and inode for each file of the copy. Restic skips a file whose path, inode, size and modification time are
+    /// those in the previous backup. File systems reuse inodes, and a mapped write can leave size and time unchanged.
+    /// </summary>
+    /// <returns>The hashes, and whether a copied file has one of <see cref="SavedIdentities"/>, so restic might skip it.</returns>
+    public (IReadOnlySet<ulong> All, bool HasReused) Identities()
+    {
+        var all = new HashSet<ulong>();
+        var hasReused = false;
+        Add(_root, "");
+        return (all, hasReused);
+
+        void Add(Known folder, string path)
+        {
+            foreach (var (name, entry) in folder.Inside)
+            {
+                if (entry.IsFolder)
+                {
+                    Add(entry, $"{path}{name}/");
+                    continue;
+                }
+
+                var identity = Identity(path + name, entry.Content is null ? entry.Seen.Inode : entry.CopyInode);
+                all.Add(identity);
+                hasReused |= entry.Content is not null && SavedIdentities.Contains(identity);
+            }
+        }
+    }
+
+    private static ulong Identity(string path, ulong inode) => XxHash3.HashToUInt64(Encoding.Latin1.GetBytes(path), (long)inode);
 
     private bool Rests(DiskEntry seen) => seen.Written < _restedSince;
 
@@ -112,6 +148,9 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
 
         /// <summary>Null where it is a further name of what the source has.</summary>
         public CopiedContent? Content { get; init; }
+
+        /// <summary>The inode of the copied file, if there is <see cref="Content"/>.</summary>
+        public ulong CopyInode { get; init; }
     }
 
     private sealed class Round(TreeCopy tree, DiskFolder root, CancellationToken cancel)
@@ -172,7 +211,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
                 return true;
             }
 
-            if (!IsSame(former, seen) && !(IsOwn(former, seen) ? Update(from, to, name, former!) : Make(from, to, known, name, seen)))
+            if (!IsSame(former, seen) && !(IsOwn(former, seen) ? Update(from, to, name, former!) : Make(from, to, known, name, seen, path)))
             {
                 return false;
             }
@@ -205,7 +244,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
         }
 
         /// <returns>False when it is gone.</returns>
-        private bool Make(DiskFolder from, DiskFolder to, Known known, string name, DiskEntry seen)
+        private bool Make(DiskFolder from, DiskFolder to, Known known, string name, DiskEntry seen, string path)
         {
             var wasThere = known.Inside.GetValueOrDefault(name)?.Seen?.IsOfSame(seen) == true;
             Remove(to, known, name);
@@ -223,8 +262,8 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
 
             if (seen.IsFile)
             {
-                to.Write(name, isNew: true).Dispose();
-                return Update(from, to, name, known.Inside[name] = new Known { Seen = seen, Content = new CopiedContent() });
+                known.Inside[name] = new Known { Seen = seen, Content = new CopiedContent(), CopyInode = Create(to, name, path) };
+                return Update(from, to, name, known.Inside[name]);
             }
 
             to.MakeLike(name, from, seen);
@@ -248,6 +287,22 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
             Attributes.Copy(file, target, seen);
             known.Seen = seen;
             return true;
+        }
+
+        /// <summary>Creates an empty file with another inode than the previous backup has at this path, and returns the inode.</summary>
+        private ulong Create(DiskFolder to, string name, string path)
+        {
+            using var first = to.Write(name, isNew: true);
+            var inode = DiskFolder.LookAt(first).Inode;
+            if (!tree.SavedIdentities.Contains(Identity(path + name, inode)))
+            {
+                return inode;
+            }
+
+            // The first file is still open, so its inode cannot be reused.
+            to.Remove(name, isFolder: false);
+            using var second = to.Write(name, isNew: true);
+            return DiskFolder.LookAt(second).Inode;
         }
 
         private void Reserve(long bytes)

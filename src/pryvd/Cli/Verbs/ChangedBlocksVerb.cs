@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Runtime.Versioning;
 using Pryvd.Cli.Calling;
 using Pryvd.Cli.Parsing;
@@ -11,12 +12,21 @@ internal static class ChangedBlocksVerb
 {
     public static Verb Create(Kit kit)
     {
+        var digests = new Option<bool>(FileDigests.Option) { Description = "Print digests of whole files instead" };
         var verb = new Verb(HotSource.Verb, $"Say which blocks of large files in {HotSource.Variable} have changed; the daemon starts it", $"pryvd {HotSource.Verb}") { Hidden = true };
+        verb.Add(digests);
         return verb.Does(kit, async call =>
         {
             var home = call.Terminal.Environment(HotSource.Variable) ?? throw CliException.Usage($"{HotSource.Variable} names no folder.");
             var output = JoinedPipe.Output(call.Terminal.Pipe ?? throw CliException.Usage("The answer is for programs; a terminal cannot take it."));
-            await Task.Run(() => new HotSource(home, JoinedPipe.Input(call.Terminal.In), output).Run(call.Stop), call.Stop);
+            var input = JoinedPipe.Input(call.Terminal.In);
+            if (call.Value(digests))
+            {
+                await Task.Run(() => FileDigests.Serve(home, input, output, call.Stop), call.Stop);
+                return ExitCode.Done;
+            }
+
+            await Task.Run(() => new HotSource(home, input, output).Run(call.Stop), call.Stop);
             return ExitCode.Done;
         });
     }

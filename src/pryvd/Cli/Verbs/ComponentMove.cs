@@ -14,7 +14,7 @@ internal static class ComponentMove
         var to = new Option<string>("--to") { Description = "Name of the node that gets it [default: the one with its standby, else the one that the cluster would choose for a new instance]", HelpName = "NODE" };
         var limit = Flags.Rate("--limit", "Copy no faster than this, for example 50MiB/s [default: as fast as possible]");
         var keep = Flags.Duration("--keep", "For how long the former node keeps the data, under another name [default: 1d]", isOptional: true);
-        var verify = new Option<bool>("--verify") { Description = "Read all data on both nodes once more and compare it, before the instance stops" };
+        var verify = new Option<bool>("--verify") { Description = "Compare the contents of all files on both nodes, including those that a standby there has verified before" };
         var mayLeave = NodeOperation.MayLeave();
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();

@@ -23,6 +23,13 @@ public static class BackupJob
     private const string At = "at";
     private const string Failed = "failed";
     private const string Torn = "torn";
+
+    /// <summary>One character for each name that is done. Unlike the reasons in <see cref="Failed"/> and <see cref="Torn"/>, it is never cut.</summary>
+    private const string Results = "results";
+    private const char SavedResult = 's';
+    private const char TornResult = 't';
+    private const char FailedResult = 'f';
+    private const string ReasonNotKept = "the job kept no reason, because too many backups had problems; 'pryvd backup create' retries it";
     private const int MostFailures = 2_000;
 
     /// <summary>A node that is silent for longer has its data saved the next time.</summary>
@@ -55,6 +62,17 @@ public static class BackupJob
     /// <summary>All that keeps data and is not left out by its file, and the cluster, under the names of first copies.</summary>
     public static IEnumerable<string> Everything(ClusterState state) => state.Running.Assignments.All
         .Where(held => held is { Spec: { KeepsData: true, Backup: true }, HomeMade: true } && !IsOver(state, held)).Select(held => held.Instance.First.ToString()).Distinct(StringComparer.Ordinal).Prepend(Cluster);
+
+    /// <summary>The instances in <see cref="Everything"/>.</summary>
+    public static IEnumerable<InstanceId> Scheduled(ClusterState state) =>
+        Everything(state).Select(name => InstanceId.TryParse(name, out var instance) ? instance : (InstanceId?)null).OfType<InstanceId>();
+
+    /// <summary>The instances that exist, with or without a node, and that the schedule does not save.</summary>
+    public static IEnumerable<InstanceId> Unscheduled(ClusterState state) => state.Running.Components.Values
+        .SelectMany(component => component.Spec.Instances())
+        .Concat(state.Running.Assignments.All.Select(assignment => assignment.Instance))
+        .Select(instance => instance.First)
+        .Except(Scheduled(state));
 
     /// <summary>What has run for good leaves nothing behind that anybody waits for once its node was taken out of the cluster.</summary>
     private static bool IsOver(ClusterState state, Assignment held) => state.Nodes.Find(held.Node) is null or { IsGone: true } && RunOnce.IsDone(held, state.Running.StatusOf(held));
@@ -132,7 +150,7 @@ public static class BackupJob
     private static StepResult Look(Job job, StepInput input, int at, string name, JobWork work) =>
         !work.Id.StartsWith($"{input.State.Cluster?.Epoch}-", StringComparison.Ordinal) ? new StepResult(StepTurn.Fail, "the cluster began a new epoch meanwhile") : input.ResultOf(work) switch
         {
-            { State: WorkState.Done } result => Next(Noted(job, name, result.Detail), at, $"saved {Shown(name)}: {result.Detail}") with { Saved = UserOf(name) is null ? [name] : [] },
+            { State: WorkState.Done } result => Next(Noted(job, name, result.Detail), at, IsTorn(result) ? TornResult : SavedResult, $"saved {Shown(name)}: {result.Detail}") with { Saved = UserOf(name) is null ? [name] : [] },
             { State: WorkState.Failed or WorkState.Lost } result => Skip(job, at, name, result.Detail),
             _ when IsAway(input, work.Node) && input.Waited > LongPatience => Skip(job, at, name, $"{NameOf(input, work.Node)} is dead"),
             _ => StepResult.Wait($"saves {Shown(name)} on {NameOf(input, work.Node)}"),
@@ -144,7 +162,13 @@ public static class BackupJob
         var result = job.Work is { } work ? input.ResultOf(work) : null;
         if (BackupSettings.Of(input.State.Vars).Keep.Length == 0 || result is { State: not WorkState.Running } || (job.Work is { } given && IsAway(input, given.Node)))
         {
-            return End(job, result is { State: not WorkState.Done } ? $"; old backups were not deleted: {result.Detail}" : "");
+            return End(job, result switch
+            {
+                null => job.Work is null ? "" : "; old backups may not have been deleted, because the node that did that is dead",
+                { State: WorkState.Done, Detail: "" } => "",
+                { State: WorkState.Done } => $"; {result.Detail}",
+                _ => $"; old backups were not deleted: {result.Detail}",
+            });
         }
 
         var doing = StepResult.Wait("deletes old backups");
@@ -155,9 +179,10 @@ public static class BackupJob
     {
         var (names, failures) = (job[What].Split(' '), Lines(job, Failed));
         more = $"{string.Concat(Lines(job, Torn).Select(line => $"; {line}"))}{more}";
-        return failures.Length == 0
+        var failed = ResultsOf(job).Count(result => result == FailedResult);
+        return failed == 0
             ? new StepResult(StepTurn.End, $"saved {JobText.Names([.. names.Select(Shown)])}{more}")
-            : new StepResult(StepTurn.Fail, $"saved {names.Length - failures.Length} of {names.Length}; not saved: {string.Join("; ", failures)}{more}");
+            : new StepResult(StepTurn.Fail, $"saved {names.Length - failed} of {names.Length}; not saved: {string.Join("; ", failures)}{more}");
     }
 
     /// <summary>What the last backups lack whose files are not of one moment, for people.</summary>
@@ -166,12 +191,12 @@ public static class BackupJob
         var seen = new HashSet<string>(StringComparer.Ordinal);
         foreach (var job in state.Jobs.Values.Reverse().Where(job => job.Kind == Name))
         {
-            // The last line may be cut within its name, which is another one then.
-            var torn = Lines(job, Torn).DistinctBy(line => line.Split(' ')[0]).ToDictionary(line => line.Split(' ')[0], StringComparer.Ordinal);
-            var failed = Lines(job, Failed).Select(line => line.Split(':')[0]).ToHashSet(StringComparer.Ordinal);
-            foreach (var name in job[What].Split(' ').Take(DoneOf(job)).Where(name => !failed.Contains(name) && seen.Add(name) && torn.ContainsKey(name)))
+            foreach (var (name, result) in Finished(job))
             {
-                yield return torn[name];
+                if (result != FailedResult && seen.Add(name) && result == TornResult)
+                {
+                    yield return TornLineOf(job, name) ?? $"{name} is {BackupSettings.Torn}";
+                }
             }
         }
     }
@@ -182,12 +207,11 @@ public static class BackupJob
         var seen = new HashSet<string>(StringComparer.Ordinal);
         foreach (var job in state.Jobs.Values.Reverse().Where(job => job.Kind == Name))
         {
-            var failed = Lines(job, Failed);
-            foreach (var name in job[What].Split(' ').Take(DoneOf(job)).Where(name => seen.Add(name) && (!InstanceId.TryParse(name, out var instance) || HeldBy(state, instance) is not null)))
+            foreach (var (name, result) in Finished(job))
             {
-                if (failed.FirstOrDefault(line => line.StartsWith($"{Shown(name)}: ", StringComparison.Ordinal)) is { } line)
+                if (seen.Add(name) && result == FailedResult && (!InstanceId.TryParse(name, out var instance) || HeldBy(state, instance) is not null))
                 {
-                    yield return (name, line[(Shown(name).Length + 2)..]);
+                    yield return (name, FailureOf(job, name) ?? ReasonNotKept);
                 }
             }
         }
@@ -196,6 +220,34 @@ public static class BackupJob
     /// <summary>With what people should know of the backup.</summary>
     private static Job Noted(Job job, string name, string detail) => detail.IndexOf(BackupSettings.Torn, StringComparison.Ordinal) is >= 0 and var at
         ? job.With(Torn, Clip.To($"{job[Torn]}\n{name} is {detail[at..].ReplaceLineEndings(" ")}".Trim('\n'), MostFailures)) : job;
+
+    private static bool IsTorn(WorkResult result) => result.Detail.Contains(BackupSettings.Torn, StringComparison.Ordinal);
+
+    /// <summary>A leader before 0.5 records only reasons, so the results of its steps are derived from those.</summary>
+    private static string ResultsOf(Job job)
+    {
+        var recorded = job[Results];
+        if (recorded.Length >= DoneOf(job))
+        {
+            return recorded;
+        }
+
+        var derived = job[What].Split(' ').Take(DoneOf(job)).Skip(recorded.Length).Select(name => name switch
+        {
+            _ when FailureOf(job, name) is not null => FailedResult,
+            _ when TornLineOf(job, name) is not null => TornResult,
+            _ => SavedResult,
+        });
+        return recorded + string.Concat(derived);
+    }
+
+    private static IEnumerable<(string Name, char Result)> Finished(Job job) => job[What].Split(' ').Zip(ResultsOf(job));
+
+    private static string? FailureOf(Job job, string name) =>
+        Array.Find(Lines(job, Failed), line => line.StartsWith($"{Shown(name)}: ", StringComparison.Ordinal))?[(Shown(name).Length + 2)..];
+
+    private static string? TornLineOf(Job job, string name) =>
+        Array.Find(Lines(job, Torn), line => line.StartsWith($"{name} ", StringComparison.Ordinal));
 
     private static string[] Lines(Job job, string key) => job[key].Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
@@ -207,15 +259,15 @@ public static class BackupJob
     public static (string Component, string Key)? UserOf(string name) =>
         name.Split('/') is [_, var component, var key] && name.StartsWith(UserEvent.Subject, StringComparison.Ordinal) ? (component, key) : null;
 
-    private static StepResult Next(Job job, int at, string message) => StepResult.Wait(message) with
+    private static StepResult Next(Job job, int at, char result, string message) => StepResult.Wait(message) with
     {
-        Job = (job with { Work = null, Subjects = [] }).With(At, (at + 1).ToString(CultureInfo.InvariantCulture)),
+        Job = (job with { Work = null, Subjects = [] }).With(Results, ResultsOf(job) + result).With(At, (at + 1).ToString(CultureInfo.InvariantCulture)),
     };
 
     private static StepResult Skip(Job job, int at, string name, string why)
     {
         var failure = $"{Shown(name)}: {why.ReplaceLineEndings(" ")}";
-        var next = Next(job, at, $"not saved: {failure}");
+        var next = Next(job, at, FailedResult, $"not saved: {failure}");
         return next with { Job = next.Job!.With(Failed, Clip.To($"{job[Failed]}\n{failure}".Trim('\n'), MostFailures)) };
     }
 

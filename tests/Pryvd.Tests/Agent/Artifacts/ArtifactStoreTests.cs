@@ -51,6 +51,45 @@ public sealed class ArtifactStoreTests : IDisposable
     }
 
     [Fact]
+    public async Task An_artifact_that_nothing_names_is_deleted_after_a_week()
+    {
+        var store = Store(1_000);
+        var (needed, unused, young) = (await Put(store, 10), await Put(store, 10), await Put(store, 10));
+        _needed.Add(needed);
+        Age(needed, 8 * 24);
+        Age(unused, 8 * 24);
+
+        store.DeleteUnused();
+
+        Assert.Equal([needed, young], new[] { needed, unused, young }.Where(hash => store.Find(hash) is not null));
+    }
+
+    [Outside.ProgramFact("mount", asRoot: true)]
+    public async Task Old_artifacts_make_room_on_a_disk_that_is_smaller_than_their_limit()
+    {
+        var disk = Directory.CreateDirectory(_folder.In("disk")).FullName;
+        await System.Diagnostics.Process.Start("mount", ["-t", "tmpfs", "-o", "size=80m", "tmpfs", disk]).WaitForExitAsync();
+        try
+        {
+            Assert.Equal(80 << 20, new DriveInfo(disk).TotalSize);
+            var (current, former) = ("", "");
+            var store = new ArtifactStore(disk, 1L << 30, hash => hash == current, hash => hash == former);
+            for (var deployment = 0; deployment < 8; deployment++)
+            {
+                var next = await Put(store, 4 << 20);
+                Assert.True(former.Length == 0 || store.Find(former) is not null);
+                File.SetLastWriteTimeUtc(store.Find(next)!, DateTime.UtcNow.AddDays(-1));
+                File.SetLastAccessTimeUtc(store.Find(next)!, DateTime.UtcNow.AddDays(-1));
+                (former, current) = (current, next);
+            }
+        }
+        finally
+        {
+            await System.Diagnostics.Process.Start("umount", [disk]).WaitForExitAsync();
+        }
+    }
+
+    [Fact]
     public async Task Room_is_made_from_what_nothing_needs_the_longest_unused_first_and_never_from_the_rest()
     {
         var store = Store(300);

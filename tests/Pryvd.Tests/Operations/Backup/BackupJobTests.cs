@@ -109,6 +109,27 @@ public sealed class BackupJobTests
         Assert.Empty(BackupJob.TornNow(_records.State));
     }
 
+    [Fact]
+    public void Each_of_200_failed_backups_counts_as_failed()
+    {
+        _records.Apply(MakeRunning.Put(MakeRunning.Spec("many", count: 200)));
+        var names = Enumerable.Range(0, 200).Select(ordinal => $"many/{ordinal}").ToList();
+        for (var ordinal = 0; ordinal < names.Count; ordinal++)
+        {
+            _records.Apply(MakeRunning.Decide(MakeRunning.Decision(_records, "place", "many", ordinal, "n1")));
+        }
+
+        Assert.Equal("ok", Start(BackupJob.Of(_records.State, [.. names, "core/0"])));
+        names.ForEach(name => Work(name, new string('x', 100), WorkState.Failed));
+        Work("core/0");
+        End();
+
+        Assert.Equal(JobState.Failed, Job.State);
+        Assert.Matches(@"^\D*1\D+201\D", Job.Message);
+        Assert.Equal(names, BackupJob.FailedNow(_records.State).Select(failure => failure.Name));
+        Assert.Equal(["core/0"], _records.State.Backups.Keys);
+    }
+
     private void End()
     {
         while (Job.IsOpen)
@@ -121,7 +142,7 @@ public sealed class BackupJobTests
 
     /// <summary>Until this one is being saved, and then it is.</summary>
     /// <returns>The job as it was meanwhile.</returns>
-    private Job Work(string name, string detail = "1 KiB")
+    private Job Work(string name, string detail = "1 KiB", WorkState state = WorkState.Done)
     {
         for (var steps = 0; Job.Work is null || _results.ContainsKey(Job.Work.Id); steps++)
         {
@@ -130,7 +151,7 @@ public sealed class BackupJobTests
         }
 
         Assert.Equal(name, Job.Work.Command);
-        _results[Job.Work.Id] = new WorkResult(Job.Work.Id, WorkState.Done, detail);
+        _results[Job.Work.Id] = new WorkResult(Job.Work.Id, state, detail);
         return Job;
     }
 

@@ -2,11 +2,12 @@ using Grpc.Core;
 using Pryv.Internal.V1;
 using Pryvd.Agent.Drivers;
 using Pryvd.Operations.Work;
+using Pryvd.Tests.Agent.Drivers;
 
 namespace Pryvd.Tests.Operations;
 
 /// <summary>A node with a home, without a network: the same programs run, and now and then the connection to one breaks.</summary>
-internal sealed class TreeSource(IDriver driver, OfferedHome home, Random random) : IHomeSource
+internal sealed class TreeSource(IDriver driver, OfferedHome home, Random? random) : IHomeSource
 {
     private const int OneBreaksOf = 6;
     private const int LongestMs = 400;
@@ -18,14 +19,19 @@ internal sealed class TreeSource(IDriver driver, OfferedHome home, Random random
     public async Task<SourceEnd> JoinAsync(string what, Stream up, Stream down, CancellationToken cancel)
     {
         using var life = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        if (random.Next(OneBreaksOf) == 0)
+        if (random?.Next(OneBreaksOf) == 0)
         {
             life.CancelAfter(random.Next(LongestMs));
         }
 
         try
         {
-            var program = what == HomeCopy.Files ? home.Files() : home.Data(Rsync.Find(Name), IsLive);
+            var program = what switch
+            {
+                HomeCopy.Files => home.Files(),
+                ContentCheck.Stream => home.Digests([GuardLab.Program]),
+                _ => home.Data(Rsync.Find(Name), IsLive),
+            };
             var end = await new JoinedProgram(program, driver).RunAsync(up.CopyToAsync, (output, stop) => DrainAsync(output, down, stop), life.Token);
             return new SourceEnd(null, new StreamEnd { ExitCode = end.ExitCode ?? -1, LastWords = end.LastWords });
         }

@@ -94,6 +94,71 @@ public sealed class StandbyRoundTests : IAsyncLifetime
         Assert.Equal([("good 3", true)], former);
     }
 
+    /// <summary>The damage stands for a copy that rsync got wrong: size and modification time are those of the original.</summary>
+    [ProgramFact("rsync", asRoot: true)]
+    public async Task A_tree_that_differs_from_the_home_never_becomes_the_standby_and_is_repaired()
+    {
+        var (home, folder, round) = await RestingHomeAsync($"{_lab.Folder}/damaged");
+        await File.WriteAllTextAsync($"{home}/data", "right");
+        var first = await round();
+        await File.WriteAllTextAsync($"{home}/other", "1");
+        var second = await round();
+        var damaged = $"{folder.TreeOf(first.Tree)}/data";
+        await File.WriteAllTextAsync(damaged, "wrong");
+        await Process.Start("touch", ["-r", $"{home}/data", damaged]).WaitForExitAsync();
+        File.Delete(StandbyFiles.CheckedList(folder, first.Tree));
+        await File.WriteAllTextAsync($"{home}/other", "2");
+
+        await Assert.ThrowsAsync<WorkException>(round);
+        Assert.Equal(second, folder.Whole);
+
+        Assert.Equal("right", await File.ReadAllTextAsync($"{folder.TreeOf((await round()).Tree)}/data"));
+    }
+
+    [ProgramFact("rsync", asRoot: true)]
+    public async Task A_tree_that_does_not_fit_frees_its_space_and_is_not_begun_again()
+    {
+        var disk = Directory.CreateDirectory($"{_lab.Folder}/small").FullName;
+        await Process.Start("mount", ["-t", "tmpfs", "-o", "size=100m", "tmpfs", disk]).WaitForExitAsync();
+        try
+        {
+            Assert.Equal(100 << 20, new DriveInfo(disk).TotalSize);
+            var (home, folder, round) = await RestingHomeAsync(disk);
+            var complete = await round();
+            var unfinished = folder.TreeOf(folder.Next);
+            await File.WriteAllBytesAsync($"{home}/large", Enumerable.Repeat((byte)1, 110 << 20).ToArray());
+
+            await Assert.ThrowsAsync<WorkException>(round);
+            Assert.False(Directory.Exists(unfinished));
+            var begun = Directory.GetLastWriteTimeUtc(folder.Path);
+            await Assert.ThrowsAsync<WorkException>(round);
+
+            Assert.Equal(begun, Directory.GetLastWriteTimeUtc(folder.Path));
+            Assert.Equal(complete, folder.Whole);
+        }
+        finally
+        {
+            await Process.Start("umount", [disk]).WaitForExitAsync();
+        }
+    }
+
+    /// <summary>A home that nothing writes to, its standby below <paramref name="disk"/>, and a function that runs a round.</summary>
+    private async Task<(string Home, StandbyFolder Folder, Func<Task<WholeTree>> Round)> RestingHomeAsync(string disk)
+    {
+        var home = Directory.CreateDirectory($"{_lab.Folder}/home").FullName;
+        await File.WriteAllTextAsync($"{home}/{HomeMarker.FileName}", "{}");
+        var folder = new StandbyFolder($"{Directory.CreateDirectory(disk).FullName}/homes/db/0.standby");
+        var source = new HeldTree(_lab.Driver, new OfferedHome(home, $"{_lab.Folder}/rsync.conf"), 0, $"{_lab.Folder}/moment", null);
+        return (home, folder, RoundAsync);
+
+        async Task<WholeTree> RoundAsync()
+        {
+            // With Many = 0 a resting home is copied without a hold.
+            using var progress = new CopyProgress($"{_lab.Folder}/progress", TimeProvider.System);
+            return await new StandbyRound(_lab.Driver, folder, source, progress, () => 1, TimeSpan.FromSeconds(20)) { Many = 0 }.RunAsync(default);
+        }
+    }
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync() => await _lab.DisposeAsync();
@@ -210,6 +275,16 @@ public sealed class StandbyRoundTests : IAsyncLifetime
             if (what == HotFiles.Name)
             {
                 return home.Blocks([GuardLab.Program]);
+            }
+
+            if (what == ContentCheck.Stream)
+            {
+                return home.Digests([GuardLab.Program]);
+            }
+
+            if (what == HomeCopy.Size)
+            {
+                return home.Size();
             }
 
             if (what != OfferedHome.Held)

@@ -63,6 +63,7 @@ internal sealed class BackupWork(AgentParts parts, BackupPrograms programs)
     {
         var state = parts.Session.Store.Read().State;
         var order = new BackupOrder { Action = BackupOrder.Tidy, Subject = Places.NameOf(state.Cluster!), Keep = BackupSettings.Of(state.Vars).Keep };
+        order = order with { Subjects = BackupSubjects.Create(BackupJob.Scheduled(state), BackupJob.Unscheduled(state)) };
         return programs.RunAsync(ask, _ => Task.FromResult<SaveOrder>(new("/", order)), cancel);
     }
 

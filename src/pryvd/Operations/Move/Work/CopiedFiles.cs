@@ -42,6 +42,13 @@ internal sealed class CopiedFiles(IDriver? driver, string folder, string lists, 
 
     private string Before => $"{lists}/before";
 
+    private string Checked => $"{lists}/checked";
+
+    /// <inheritdoc cref="HomeCopy.Without"/>
+    public IReadOnlyList<string> Without { get; init; } = [];
+
+    private ContentCheck Check => new(driver, folder, Checked, source) { Without = Without };
+
     /// <summary>Begins the copy, with what rounds have brought here for a standby: that is the same home, a little older.</summary>
     /// <param name="standby">Of this node; there may be none.</param>
     /// <param name="requireRoom">Called before the copy takes any.</param>
@@ -50,8 +57,14 @@ internal sealed class CopiedFiles(IDriver? driver, string folder, string lists, 
     public async Task BeginAsync(StandbyFolder standby, Func<Task> requireRoom, CancellationToken cancel)
     {
         Directory.CreateDirectory(lists, OwnerOnly);
+        var checkedByRounds = StandbyFiles.CheckedList(standby, standby.Next);
         if (standby.GiveFormer(folder, Before))
         {
+            if (File.Exists(checkedByRounds))
+            {
+                File.Move(checkedByRounds, Checked, overwrite: true);
+            }
+
             return;
         }
 
@@ -89,4 +102,42 @@ internal sealed class CopiedFiles(IDriver? driver, string folder, string lists, 
 
     /// <summary>The copy is complete, so changes count from its list on. What was missing in that, because it moved meanwhile, is looked at again.</summary>
     public void Keep() => File.Move(Now, Before, overwrite: true);
+
+    /// <summary>Makes the next check read all files again.</summary>
+    public void ForgetChecks()
+    {
+        Directory.CreateDirectory(lists, OwnerOnly);
+        File.Delete(Checked);
+    }
+
+    /// <summary>Verifies the files of the last list that have not changed at the source since then.</summary>
+    /// <returns>Null if the source's version of pryvd cannot compute digests.</returns>
+    public async Task<CheckResult?> CheckLiveAsync(CancellationToken cancel) =>
+        await Check.FetchAsync(Now, isLive: true, Timeout.InfiniteTimeSpan, cancel) ? await Check.CompareAsync(cancel) : null;
+
+    /// <summary>Runs the last copy and verifies it. The stopped source computes its digests meanwhile, which saves downtime.</summary>
+    /// <exception cref="WorkException">The copy failed or differs.</exception>
+    public async Task CopyAndCheckAsync(Func<CancellationToken, Task> copy, TimeSpan retryTimeout, CancellationToken cancel)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var fetching = Check.FetchAsync(Now, isLive: false, retryTimeout, stop.Token);
+        try
+        {
+            await copy(cancel);
+        }
+        catch
+        {
+            await stop.CancelAsync();
+            await ((Task)fetching).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+
+        if (await fetching)
+        {
+            Require(await Check.CompareAsync(cancel));
+        }
+    }
+
+    /// <exception cref="WorkException">The copy differs.</exception>
+    public void Require(CheckResult result) => result.RequireEqual(source.Name);
 }

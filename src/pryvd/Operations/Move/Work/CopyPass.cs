@@ -38,7 +38,7 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
         var (pause, lostAt, failures) = (FirstPause, 0L, new List<string>());
         while (true)
         {
-            var end = await OnceAsync(cancel).ConfigureAwait(false);
+            var end = await AttemptAsync(isLive, cancel).ConfigureAwait(false);
             failures.AddRange(end.IsLost ? [] : [end.Reason]);
             if (end.IsComplete(isLive) || (isLive && end.IsDisturbed && IsByChance(failures)))
             {
@@ -60,12 +60,36 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
     /// <summary>Where files change all the time, something disturbs each copy, and the next one brings what is missing. But the same words each time are no accident.</summary>
     private static bool IsByChance(List<string> failures) => failures.Count == SourceEnd.MostFailures && failures.Distinct(StringComparer.Ordinal).Count() > 1;
 
+    /// <summary>
+    /// An old rsync corrupts files that it updates sparsely (<see cref="Rsync.CanUpdateSparselyAsync"/>), so its last run over
+    /// existing files is never sparse. A sparse run before it creates the holes, if there is time for that.
+    /// </summary>
+    private async Task<CopyEnd> AttemptAsync(bool isLive, CancellationToken cancel)
+    {
+        var isEmpty = !Directory.Exists(copy.Folder) || !Directory.EnumerateFileSystemEntries(copy.Folder).Any();
+        if (isEmpty || await Rsync.CanUpdateSparselyAsync(copy.Program, cancel))
+        {
+            return await OnceAsync(copy, cancel);
+        }
+
+        if (isLive)
+        {
+            var sparse = await OnceAsync(copy with { SetsTimes = false }, cancel);
+            if (!sparse.IsComplete(isLive) && !sparse.IsDisturbed)
+            {
+                return sparse;
+            }
+        }
+
+        return await OnceAsync(copy with { IsSparse = false }, cancel);
+    }
+
     /// <summary>Rsync speaks through two pipes with the other node, whose words say more of a lost connection than its own.</summary>
-    private async Task<CopyEnd> OnceAsync(CancellationToken cancel)
+    private async Task<CopyEnd> OnceAsync(HomeCopy run, CancellationToken cancel)
     {
         await using var up = new AnonymousPipeServerStream(PipeDirection.In);
         await using var down = new AnonymousPipeServerStream(PipeDirection.Out);
-        var command = copy.Command(JoinedProgram.PathOf(up), JoinedProgram.PathOf(down));
+        var command = run.Command(JoinedProgram.PathOf(up), JoinedProgram.PathOf(down));
         using var life = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var heard = new Pipe();
         var joining = source.JoinAsync(HomeCopy.Module, up, heard.Writer.AsStream(), life.Token);

@@ -30,7 +30,7 @@ internal static class CopyRoom
     private static async Task<long> SizeAsync(SourceWords source, CancellationToken cancel)
     {
         var said = Stream.Null;
-        _ = await source.ReadAsync(HomeCopy.Size, () => said = new MemoryStream(), Timeout.InfiniteTimeSpan, cancel).ConfigureAwait(false);
+        _ = await source.ReadAsync(HomeCopy.Size, () => said = new MemoryStream(), source.MaxWait, cancel).ConfigureAwait(false);
         return long.TryParse(Encoding.UTF8.GetString(((MemoryStream)said).ToArray()).Split('\t')[0], CultureInfo.InvariantCulture, out var size) ? size
             : throw new WorkException($"node {source.Name} does not say how much data there is");
     }

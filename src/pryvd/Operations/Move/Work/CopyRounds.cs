@@ -13,18 +13,35 @@ internal sealed class CopyRounds(CopyPass pass, CopiedFiles files)
     /// <summary>The instance does not run meanwhile.</summary>
     private static readonly TimeSpan LastPatience = TimeSpan.FromSeconds(15);
 
-    /// <param name="verify">Compares all data of both nodes once.</param>
+    /// <param name="verify">Also compares the files that standby rounds or an earlier attempt have verified.</param>
     /// <param name="cancel">Ends it.</param>
     /// <exception cref="WorkException">It cannot be copied.</exception>
     public async Task FirstAsync(bool verify, CancellationToken cancel)
     {
+        if (verify)
+        {
+            files.ForgetChecks();
+        }
+
+        var rereadAll = false;
+        var corruptCopies = 0;
         for (var number = 1; ; number++)
         {
             var began = Stopwatch.GetTimestamp();
-            await files.MarkAsync(all: verify && number == 2, isLive: true, Timeout.InfiniteTimeSpan, cancel).ConfigureAwait(false);
+            await files.MarkAsync(rereadAll, isLive: true, Timeout.InfiniteTimeSpan, cancel).ConfigureAwait(false);
             await pass.RunAsync(isLive: true, Timeout.InfiniteTimeSpan, cancel).ConfigureAwait(false);
+            var check = await files.CheckLiveAsync(cancel);
             files.Keep();
-            if (number == Most || (Stopwatch.GetElapsedTime(began) < Short && (number > 1 || !verify)))
+
+            // A source that is too old to compute digests can only be compared by rsync.
+            rereadAll = verify && check is null && number == 1;
+            var isCorrupt = check is { Different: > 0 };
+            if (isCorrupt && ++corruptCopies == Most)
+            {
+                files.Require(check!);
+            }
+
+            if (number == Most || (Stopwatch.GetElapsedTime(began) < Short && !rereadAll && !isCorrupt))
             {
                 return;
             }
@@ -35,6 +52,6 @@ internal sealed class CopyRounds(CopyPass pass, CopiedFiles files)
     public async Task LastAsync(CancellationToken cancel)
     {
         await files.MarkAsync(all: false, isLive: false, LastPatience, cancel).ConfigureAwait(false);
-        await pass.RunAsync(isLive: false, LastPatience, cancel).ConfigureAwait(false);
+        await files.CopyAndCheckAsync(stop => pass.RunAsync(isLive: false, LastPatience, stop), LastPatience, cancel);
     }
 }

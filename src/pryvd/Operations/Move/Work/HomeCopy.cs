@@ -33,6 +33,12 @@ internal sealed record HomeCopy(string Program, string Folder)
     /// <summary>A file with all paths that are looked at, as patterns of rsync that end with a zero; null for everything.</summary>
     public string? Only { get; init; }
 
+    /// <summary>Whether runs of zeros become holes.</summary>
+    public bool IsSparse { get; init; } = true;
+
+    /// <summary>Whether copied files get the modification times of the source. Without them, the next run reads them again.</summary>
+    public bool SetsTimes { get; init; } = true;
+
     /// <summary>
     /// What is copied: everything as it is. Links are copied and never followed. Files are changed in place, since nobody uses them yet; so an
     /// interrupted copy goes on where it was, and a large file that has changed a little costs little.
@@ -41,8 +47,9 @@ internal sealed record HomeCopy(string Program, string Folder)
     /// <param name="down">Path of a pipe with what it hears from there.</param>
     public BoundedCommand Command(string up, string down) => new(
         [
-            Program, "--archive", "--hard-links", "--acls", "--xattrs", "--sparse", "--numeric-ids", "--delete", "--inplace", "--no-whole-file", "--modify-window=-1",
+            Program, "--archive", "--hard-links", "--acls", "--xattrs", "--numeric-ids", "--delete", "--inplace", "--no-whole-file", "--modify-window=-1",
             "--no-inc-recursive", "--info=progress2", "--blocking-io", $"--timeout={Patience.TotalSeconds}", .. Limit > 0 ? [$"--bwlimit={Math.Max(1, Limit / 1024)}"] : Array.Empty<string>(),
+            IsSparse ? "--sparse" : "--no-sparse", SetsTimes ? "--times" : "--no-times",
             .. Without.Select(path => $"--exclude={path}"),
             .. Only is null ? Array.Empty<string>() : ["--from0", $"--include-from={Only}", "--exclude=*"],
             $"--rsh=/bin/sh -c 'exec 3<&0 2>/dev/null; cat <&3 >{up} & exec cat <{down}'", $"node::{Module}/", $"{Folder}/",

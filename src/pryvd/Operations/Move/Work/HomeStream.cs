@@ -1,4 +1,5 @@
 using Pryvd.Agent.Data;
+using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
 using Pryvd.Model.Components;
 using Pryvd.Rpc;
@@ -16,6 +17,10 @@ internal static class HomeStream
 
     /// <summary>When each file was changed.</summary>
     public static readonly StreamKind Files = new(HomeCopy.Files, (ask, cancel) => WhenStoppedAsync(ask, home => home.Files(), cancel));
+
+    /// <summary>Digests of file contents, by which the target verifies its copy.</summary>
+    public static readonly StreamKind Digests =
+        new(ContentCheck.Stream, (ask, cancel) => WhenStoppedAsync(ask, home => home.Digests(GuardLauncher.OwnProgram), cancel));
 
     /// <summary>How much room it takes on the disk.</summary>
     public static readonly StreamKind Size = new(HomeCopy.Size, (ask, cancel) =>

@@ -84,9 +84,15 @@ internal sealed record OfferedHome(string Folder, string Settings)
 
     /// <summary>Says which blocks of large files have changed.</summary>
     /// <param name="program">That of this daemon, as a command.</param>
-    public BoundedCommand Blocks(IReadOnlyList<string> program)
+    public BoundedCommand Blocks(IReadOnlyList<string> program) => OwnCommand([.. program, HotSource.Verb]);
+
+    /// <summary>Serves <see cref="FileDigests"/>.</summary>
+    /// <param name="program">The command that starts this daemon's program.</param>
+    public BoundedCommand Digests(IReadOnlyList<string> program) => OwnCommand([.. program, HotSource.Verb, FileDigests.Option]);
+
+    private BoundedCommand OwnCommand(string[] command)
     {
-        var plain = CommandOf([.. program, HotSource.Verb]);
+        var plain = CommandOf(command);
         return plain with { Environment = plain.Environment.Concat(GuardLauncher.OwnEnvironment).ToDictionary(StringComparer.Ordinal) };
     }
 

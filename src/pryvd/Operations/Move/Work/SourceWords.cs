@@ -1,15 +1,19 @@
 using System.Diagnostics;
+using Grpc.Core;
 using Pryv.Internal.V1;
 using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
 
 /// <summary>What the other node says of a home, however often the network breaks.</summary>
-internal sealed class SourceWords(IHomeSource source, CopyProgress progress)
+internal sealed class SourceWords(IHomeSource source, CopyProgress? progress)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
     public string Name => source.Name;
+
+    /// <summary>How long callers without a limit of their own retry a lost connection.</summary>
+    public TimeSpan MaxWait { get; init; } = Timeout.InfiniteTimeSpan;
 
     /// <param name="what">The name of the program that says it.</param>
     /// <param name="open">Opens where it is written; once more for each time that the network breaks.</param>
@@ -17,17 +21,28 @@ internal sealed class SourceWords(IHomeSource source, CopyProgress progress)
     /// <param name="cancel">Gives up.</param>
     /// <returns>How the program ended.</returns>
     /// <exception cref="WorkException">The node refuses, its program fails again and again, or it is away for too long.</exception>
-    public async Task<StreamEnd> ReadAsync(string what, Func<Stream> open, TimeSpan patience, CancellationToken cancel)
+    public async Task<StreamEnd> ReadAsync(string what, Func<Stream> open, TimeSpan patience, CancellationToken cancel) =>
+        await AskAsync(what, () => Stream.Null, open, patience, cancel)
+        ?? throw new WorkException($"the version of pryvd on {Name} does not know the stream '{what}'");
+
+    /// <summary>Like <see cref="ReadAsync"/>, for a program that reads input. Returns null if the node's version lacks it.</summary>
+    public async Task<StreamEnd?> AskAsync(string what, Func<Stream> input, Func<Stream> open, TimeSpan patience, CancellationToken cancel)
     {
         var failures = 0;
         for (var lostAt = 0L; ; await Task.Delay(Pause, cancel).ConfigureAwait(false))
         {
             await using var said = open();
-            var end = await source.JoinAsync(what, Stream.Null, said, cancel).ConfigureAwait(false);
+            await using var request = input();
+            var end = await source.JoinAsync(what, request, said, cancel).ConfigureAwait(false);
             cancel.ThrowIfCancellationRequested();
             if (end.Program is { } program)
             {
                 return program;
+            }
+
+            if (end.Lost?.StatusCode == StatusCode.Unimplemented)
+            {
+                return null;
             }
 
             var why = end.Lost is { } lost ? LostCall.Reason(lost) : $"{Name} does not say why";
@@ -38,7 +53,7 @@ internal sealed class SourceWords(IHomeSource source, CopyProgress progress)
                 throw new WorkException(why);
             }
 
-            progress.Say($"waits for {Name}: {why}");
+            progress?.Say($"waits for {Name}: {why}");
         }
     }
 }

@@ -93,6 +93,11 @@ internal sealed class StandbyFiles(IDriver? driver, StandbyFolder folder, IHomeS
     public async Task BeginAsync(string tree, CancellationToken cancel)
     {
         _isInterrupted = await Task.Run(() => folder.Open(tree), cancel).ConfigureAwait(false);
+        if (!File.Exists(folder.FilesOf(tree)))
+        {
+            File.Delete(CheckedList(folder, tree));
+        }
+
         if (!File.Exists(folder.FilesOf(tree)) && folder.Whole is { } whole)
         {
             await Task.Run(() => WholeFolder.Delete(folder.TreeOf(tree)), cancel).ConfigureAwait(false);
@@ -140,6 +145,32 @@ internal sealed class StandbyFiles(IDriver? driver, StandbyFolder folder, IHomeS
         File.Move(Listed, Before, overwrite: true);
         (_isKnown, _isInterrupted) = (true, false);
         await RunAsync(Look, [folder.TreeOf(tree), folder.Work], cancel).ConfigureAwait(false);
+    }
+
+    /// <summary>The file in which <see cref="ContentCheck"/> lists the verified files of a tree.</summary>
+    public static string CheckedList(StandbyFolder standby, string tree) => $"{standby.Work}/{tree}.checked";
+
+    /// <summary>
+    /// Verifies the files that the source has not changed since the last list. If the source does not answer any more, the tree
+    /// counts unverified: it may hold the last writes of a machine that has just gone down. A later round verifies it.
+    /// </summary>
+    /// <exception cref="WorkException">The tree differs. The next round repairs it.</exception>
+    public async Task CheckAsync(string tree, CancellationToken cancel)
+    {
+        var check = new ContentCheck(driver, folder.TreeOf(tree), CheckedList(folder, tree), new SourceWords(source, progress: null));
+        try
+        {
+            if (!await check.FetchAsync(Listed, isLive: true, TimeSpan.Zero, cancel))
+            {
+                return;
+            }
+        }
+        catch (WorkException)
+        {
+            return;
+        }
+
+        (await check.CompareAsync(cancel)).RequireEqual(source.Name);
     }
 
     /// <summary>The tree is whole, and on the disk.</summary>

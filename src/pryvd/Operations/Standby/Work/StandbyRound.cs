@@ -69,6 +69,11 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
         }
 
         var tree = folder.Next;
+        return await new StandbySpace(folder, source).RunAsync(tree, () => UpdateAsync(tree, cancel), cancel);
+    }
+
+    private async Task<WholeTree> UpdateAsync(string tree, CancellationToken cancel)
+    {
         await _files.BeginAsync(tree, cancel).ConfigureAwait(false);
         await CopyAsync(tree, cancel).ConfigureAwait(false);
         return await FindRestAsync(tree, cancel).ConfigureAwait(false) ?? await HoldAsync(tree, cancel).ConfigureAwait(false);
@@ -125,6 +130,7 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
 
     private async Task<WholeTree> FinishAsync(WholeTree whole, CancellationToken cancel)
     {
+        await _files.CheckAsync(whole.Tree, cancel);
         await Task.Run(() => DurableFile.FlushAll(folder.TreeOf(whole.Tree)), cancel).ConfigureAwait(false);
         _files.Finish(whole.Tree);
         return Note(whole);

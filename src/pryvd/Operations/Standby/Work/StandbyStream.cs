@@ -20,6 +20,7 @@ internal static class StandbyStream
     [
         Of(Prefix + HomeCopy.Module, (ask, home) => home.Data(Rsync.Find(ask.Parts.Self.Name), isLive: true)),
         Of(Prefix + HomeCopy.Size, (_, home) => home.Size()),
+        Of(Prefix + ContentCheck.Stream, (_, home) => home.Digests(GuardLauncher.OwnProgram)),
         Of(OfferedHome.Entries, (ask, home) =>
         {
             NoteUse(ask);

@@ -17,6 +17,12 @@ internal sealed class FolderSource(string name, OfferedHome folder) : IHomeSourc
         {
             try
             {
+                if (what == ContentCheck.Stream)
+                {
+                    await Task.Run(() => FileDigests.Serve(folder.Folder, up, down, cancel), cancel);
+                    return new SourceEnd(null, new StreamEnd());
+                }
+
                 var program = what == HomeCopy.Module ? folder.Data(Rsync.Find("this machine"), IsLive) : what == HomeCopy.Files ? folder.Files() : folder.Size();
                 var end = await new JoinedProgram(program, driver: null).RunAsync(up.CopyToAsync, (output, life) => PassAsync(output, down, life), cancel).ConfigureAwait(false);
                 return new SourceEnd(null, new StreamEnd { ExitCode = end.ExitCode ?? -1, LastWords = end.LastWords });

@@ -65,7 +65,10 @@ internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string h
         var progress = new CopyProgress($"{own}/log", TimeProvider.System) { Heard = text => say($"{folder.Name}: {text}") };
         var source = new FolderSource(folder.Name, new OfferedHome(folder.Source, $"{own}/rsync.conf") { Clock = $"{own}/clock" });
         var copy = new HomeCopy(Rsync.Find("this machine"), home + folder.Place) { Without = [.. folder.Within(folders)] };
-        var files = new CopiedFiles(driver: null, home + folder.Place, $"{own}/lists", new SourceWords(source, progress));
+        var files = new CopiedFiles(driver: null, home + folder.Place, $"{own}/lists", new SourceWords(source, progress))
+        {
+            Without = copy.Without,
+        };
         return new Copied(folder, source, progress, new CopyRounds(new CopyPass(driver: null, copy, progress, source), files));
     }
 

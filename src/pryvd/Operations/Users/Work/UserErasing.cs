@@ -35,6 +35,7 @@ internal sealed class UserErasing(AgentParts parts, BackupPrograms programs)
             Paths = [.. ask.Work.Command.Split(' '), SavedCopy.ClusterSubject],
             Keep = settings.Keep,
             Schedule = settings.Schedule,
+            Subjects = BackupSubjects.Create(BackupJob.Scheduled(state), BackupJob.Unscheduled(state)),
         };
         return (await programs.RunAsync(ask, _ => Task.FromResult<SaveOrder>(new("/", order)), cancel).ConfigureAwait(false)).Replace(Forgetting.Separator, '\n');
     }

@@ -1,0 +1,156 @@
+using System.Text.Json;
+using Microsoft.Extensions.Logging;
+using Pryvd.Agent.Core;
+using Pryvd.Agent.Runner;
+using Pryvd.Guard;
+using Pryvd.Guard.Containers;
+using Pryvd.Hosting;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Agent.Images;
+
+/// <summary>
+/// Records the images that pryvd itself pulled into this node's container engine, and removes them when no component needs them.
+/// Images that the engine had before, and images that somebody has tagged since, are never removed.
+/// </summary>
+/// <remarks>Each image has a file named after its id. It lists the image's tags, and <see cref="Used"/> once a component ran it.</remarks>
+internal sealed class OwnedImages(AgentPaths paths)
+{
+    /// <summary>No tag has a space.</summary>
+    private const string Used = "was used";
+
+    /// <summary>An image is pulled before the component that names it is stored, and a person may have to confirm that.</summary>
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromHours(1);
+
+    private static readonly TimeSpan CleanupInterval = TimeSpan.FromSeconds(10);
+
+    private static readonly Lock _gate = new();
+
+    private string Folder => $"{paths.Data}/pulled-images";
+
+    public static PeriodicTask Cleanup(AgentParts parts)
+    {
+        var images = new OwnedImages(parts.Self.Paths);
+        return new PeriodicTask("the removal of pulled images", CleanupInterval, cancel => Task.Run(Run, cancel)) { DelaysFirstRun = true };
+
+        void Run()
+        {
+            try
+            {
+                images.RemoveUnneeded(parts.Images.Engine, id => IsNeeded(parts.Session.Store.Read().State.Running, id), DateTime.UtcNow);
+            }
+            catch (GuardException failure)
+            {
+                parts.Session.Parts.Logger.LogDebug("Unneeded images could not be removed: {Reason}", failure.Message);
+            }
+        }
+    }
+
+    /// <summary>The ids of all images in the engine.</summary>
+    public static HashSet<string> IdsIn(Engine engine) =>
+        engine.Find("/images/json?all=1") is { ValueKind: JsonValueKind.Array } images ? [.. images.EnumerateArray().Select(IdOf)] : [];
+
+    /// <summary>Records an image that pryvd has just pulled.</summary>
+    /// <param name="image">The image as the engine describes it.</param>
+    /// <param name="idsBefore">The result of <see cref="IdsIn"/> before the pull.</param>
+    public void RecordPull(JsonElement image, IReadOnlySet<string> idsBefore)
+    {
+        lock (_gate)
+        {
+            if (!idsBefore.Contains(IdOf(image)))
+            {
+                DurableFile.CreateFolder(Folder);
+                Write(IdOf(image), TagsOf(image));
+            }
+        }
+    }
+
+    /// <summary>Restarts the grace period of a recorded image, because a component is about to name it.</summary>
+    public void Renew(string id) => Update(id, lines => lines.Where(line => line != Used));
+
+    /// <summary>Ends the grace period of a recorded image, because a component has named it.</summary>
+    public void MarkUsed(string id) => Update(id, lines => lines.Union([Used]));
+
+    /// <param name="engine">This node's engine.</param>
+    /// <param name="isNeeded">Given the hexadecimal digits of an image's id.</param>
+    /// <param name="now">By this machine's clock.</param>
+    /// <exception cref="GuardException">The engine does not answer.</exception>
+    public void RemoveUnneeded(Engine engine, Func<string, bool> isNeeded, DateTime now)
+    {
+        foreach (var file in Directory.Exists(Folder) ? Directory.GetFiles(Folder) : [])
+        {
+            lock (_gate)
+            {
+                if (!File.Exists(file))
+                {
+                    continue;
+                }
+
+                var id = Path.GetFileName(file);
+                var lines = File.ReadAllLines(file);
+                var wasUsed = lines.Contains(Used);
+                if (isNeeded(id))
+                {
+                    if (!wasUsed)
+                    {
+                        MarkUsed(id);
+                    }
+                }
+                else if ((wasUsed || (now - File.GetLastWriteTimeUtc(file)).Duration() > GracePeriod) && TryRemove(engine, id, lines))
+                {
+                    File.Delete(file);
+                }
+            }
+        }
+    }
+
+    /// <summary>The version before the current one counts, because a failed update returns to it.</summary>
+    private static bool IsNeeded(ComponentTables running, string id) => running.Components.Values
+        .SelectMany(component => new[] { component.Spec, running.Versions.Before(component)?.Spec })
+        .Concat(running.Assignments.All.Select(assignment => assignment.Spec))
+        .SelectMany(spec => spec?.Programs ?? [])
+        .Any(program => program.Image is { } image && Digits(image.Id) == id);
+
+    /// <returns>False if a container still uses the image.</returns>
+    private static bool TryRemove(Engine engine, string id, string[] ownTags)
+    {
+        if (engine.Find($"/images/{id}/json") is not { } image || TagsOf(image).Except(ownTags).Any())
+        {
+            return true;
+        }
+
+        try
+        {
+            engine.Delete($"/images/{id}");
+            return true;
+        }
+        catch (EngineException)
+        {
+            return false;
+        }
+    }
+
+    private static string IdOf(JsonElement image) => Digits(image.GetProperty("Id").GetString()!);
+
+    private static string Digits(string id) => id[(id.IndexOf(':', StringComparison.Ordinal) + 1)..];
+
+    private static IEnumerable<string> TagsOf(JsonElement image) =>
+        image.TryGetProperty("RepoTags", out var tags) && tags.ValueKind == JsonValueKind.Array
+            ? tags.EnumerateArray().Select(tag => tag.GetString()!).Where(tag => tag != "<none>:<none>")
+            : [];
+
+    private void Update(string id, Func<string[], IEnumerable<string>> change)
+    {
+        lock (_gate)
+        {
+            var file = $"{Folder}/{Digits(id)}";
+            if (File.Exists(file))
+            {
+                Write(Digits(id), change(File.ReadAllLines(file)));
+            }
+        }
+    }
+
+    private void Write(string id, IEnumerable<string> lines) => DurableFile.Write(
+        $"{Folder}/{id}", System.Text.Encoding.UTF8.GetBytes(string.Join('\n', lines)), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+}

@@ -1,0 +1,170 @@
+using System.Text;
+using Pryvd.Agent.Data;
+using Pryvd.Agent.Drivers;
+using Pryvd.Agent.Runner;
+using Pryvd.Backup.Moments;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>
+/// Compares the contents of copied files with their originals, because rsync's exit code does not prove that they are equal.
+/// Files that were found equal are remembered by their inode and ctime at the source, so each version of a file is read once.
+/// </summary>
+/// <param name="driver">Runs programs; null for children of this process.</param>
+/// <param name="folder">The copy.</param>
+/// <param name="checkedList">The file that lists the files found equal. Temporary files are created beside it.</param>
+/// <param name="source">The node with the originals.</param>
+internal sealed class ContentCheck(IDriver? driver, string folder, string checkedList, SourceWords source)
+{
+    /// <summary>The name of the stream that serves <see cref="FileDigests"/>.</summary>
+    public const string Stream = "home-digests";
+
+    // $1 is the list of the source, $2 the checked list, $3 the first record of the request.
+    private const string SelectUnchecked = """
+        touch "$2"
+        sort -z -u "$2" >"$2.sorted"
+        comm -z -12 "$1" "$2.sorted" >"$2"
+        printf '%s\0' "$3" >"$2.request"
+        comm -z -23 "$1" "$2.sorted" >>"$2.request"
+        rm "$2.sorted"
+        """;
+
+    /// <summary>A modification time that no original has, so rsync reads the file again.</summary>
+    private static readonly long[] StaleTimes = [987_654, 321_000_000, 987_654, 321_000_000];
+
+    private static readonly TimeSpan SelectTimeout = TimeSpan.FromHours(12);
+
+    /// <inheritdoc cref="HomeCopy.Without"/>
+    public IReadOnlyList<string> Without { get; init; } = [];
+
+    private string Request => $"{checkedList}.request";
+
+    private string Answers => $"{checkedList}.answers";
+
+    /// <summary>Gets the digests of all listed files that have not been found equal yet.</summary>
+    /// <param name="list">The sorted list of the source's files, made before they were copied.</param>
+    /// <param name="isLive">Whether the files may have changed since then.</param>
+    /// <param name="retryTimeout">How long a lost connection is retried.</param>
+    /// <param name="cancel">Stops the request.</param>
+    /// <returns>False if the source runs a version of pryvd that cannot compute digests.</returns>
+    /// <exception cref="WorkException">The source cannot be reached, or cannot read a file.</exception>
+    public async Task<bool> FetchAsync(string list, bool isLive, TimeSpan retryTimeout, CancellationToken cancel)
+    {
+        var mode = isLive ? FileDigests.Live : FileDigests.Stopped;
+        await SelectAsync(list, mode, cancel);
+        if (new FileInfo(Request).Length == mode.Length + 1)
+        {
+            await File.WriteAllBytesAsync(Answers, [], cancel);
+            return true;
+        }
+
+        var end = await source.AskAsync(Stream, () => File.OpenRead(Request), () => File.Create(Answers), retryTimeout, cancel);
+        if (end is { ExitCode: not 0 })
+        {
+            throw new WorkException($"the files on {source.Name} could not be read to verify the copy: {end.LastWords}");
+        }
+
+        return end is not null;
+    }
+
+    /// <summary>Compares the copy with the fetched digests. Files that differ are marked, so the next copy repairs them.</summary>
+    public Task<CheckResult> CompareAsync(CancellationToken cancel) => Task.Run(() => Compare(cancel), cancel);
+
+    private CheckResult Compare(CancellationToken cancel)
+    {
+        var result = new CheckResult(0, 0);
+        using var root = DiskFolder.Open(folder);
+        using var answers = new FileStream(Answers, FileMode.Open, FileAccess.Read, FileShare.None, 0, FileOptions.DeleteOnClose);
+        using var equal = new FileStream(checkedList, FileMode.Append);
+        foreach (var answer in FileDigests.ReadRecords(answers))
+        {
+            if (answer.Split(' ', 4) is not [var digest, _, _, var path] || IsExcluded(path))
+            {
+                continue;
+            }
+
+            var names = path.Split('/');
+            using var file = HotSource.Open(root, names);
+            if (file is null)
+            {
+                result = result with { Missing = result.Missing + 1 };
+            }
+            else if (FileDigests.Compute(file, cancel.ThrowIfCancellationRequested) != digest)
+            {
+                Invalidate(root, names);
+                result = result with { Different = result.Different + 1 };
+            }
+            else
+            {
+                FileDigests.WriteRecord(equal, answer[(digest.Length + 1)..]);
+            }
+        }
+
+        File.Delete(Request);
+        return result;
+    }
+
+    /// <summary>The daemon of the source may rewrite the marker at any time.</summary>
+    private bool IsExcluded(string path)
+    {
+        var name = Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(path)) + "/";
+        return path == $"./{HomeMarker.FileName}" || Without.Any(other => name.StartsWith($".{other}/", StringComparison.Ordinal));
+    }
+
+    /// <summary>A hard link is removed instead of marked: rsync would write through it into the file's other names.</summary>
+    private static void Invalidate(DiskFolder folder, ReadOnlySpan<string> names)
+    {
+        if (names.Length > 1)
+        {
+            using var inner = folder.Enter(names[0]);
+            Invalidate(inner ?? throw new IOException("A folder of the copy vanished while it was verified."), names[1..]);
+            return;
+        }
+
+        using var file = folder.Read(names[0]);
+        if (file is not null && (DiskFolder.LookAt(file).Links > 1 || DiskCalls.SetTimes(file, StaleTimes) != 0))
+        {
+            folder.Remove(names[0], isFolder: false);
+        }
+    }
+
+    private async Task SelectAsync(string list, string mode, CancellationToken cancel)
+    {
+        var environment = new Dictionary<string, string>
+        {
+            ["PATH"] = Rsync.SearchPath,
+            ["LC_ALL"] = "C",
+            ["TMPDIR"] = Path.GetDirectoryName(checkedList)!,
+        };
+        var command = new BoundedCommand(["/bin/sh", "-ec", SelectUnchecked, "sh", list, checkedList, mode], environment, "/")
+        {
+            Driver = driver,
+            Timeout = SelectTimeout,
+            MaxOutput = 500,
+            KeepsErrors = true,
+        };
+        var end = await command.RunAsync(cancel);
+        if (end.ExitCode != 0)
+        {
+            throw new WorkException($"the files to verify in {folder} could not be listed: {end.Output.Trim()}");
+        }
+    }
+}
+
+/// <summary>How a copy differs from its source.</summary>
+/// <param name="Different">Number of files with other contents.</param>
+/// <param name="Missing">Number of files that the copy lacks.</param>
+internal sealed record CheckResult(long Different, long Missing)
+{
+    /// <exception cref="WorkException">The copy differs.</exception>
+    public void RequireEqual(string source)
+    {
+        if (Different + Missing > 0)
+        {
+            // No path is named: paths may contain names of users, and this message is stored on all nodes.
+            throw new WorkException(
+                $"rsync reported success, but the copy differs from the data on {source} (files with other contents: {Different}, "
+                + $"missing files: {Missing}). Check the disk and the rsync of this node");
+        }
+    }
+}

@@ -1,0 +1,172 @@
+using System.Buffers.Binary;
+using System.Diagnostics;
+using System.Globalization;
+using System.IO.Hashing;
+using System.Runtime.InteropServices;
+using System.Text;
+using Microsoft.Win32.SafeHandles;
+using Pryvd.Backup.Moments;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>
+/// Computes digests of file contents for <see cref="ContentCheck"/>. Requests and answers are zero-terminated records. A request
+/// is <see cref="Live"/> or <see cref="Stopped"/>, followed by records of a file list ("INODE CTIME PATH"). Each answer is a
+/// digest, a space and the requested record. Empty records keep the connection alive.
+/// </summary>
+internal static class FileDigests
+{
+    /// <summary>The option of <see cref="HotSource.Verb"/> that runs <see cref="Serve"/>.</summary>
+    public const string Option = "--digests";
+
+    /// <summary>Files may be changing. Only those that are unchanged since they were listed get an answer.</summary>
+    public const string Live = "live";
+
+    /// <summary>Nothing writes to the files.</summary>
+    public const string Stopped = "stopped";
+
+    private const int BlockBytes = 64 << 10;
+    private const int MaxRecordBytes = 1 << 20;
+    private const int SeekData = 3;
+
+    /// <summary>ENXIO: the file has no more data after this offset.</summary>
+    private const int NoMoreData = 6;
+
+    private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(5);
+
+    /// <summary>Answers one request on the node that has the original files.</summary>
+    /// <exception cref="IOException">A file cannot be read, or the connection is lost.</exception>
+    public static void Serve(string folder, Stream input, Stream output, CancellationToken cancel)
+    {
+        using var root = DiskFolder.Open(folder);
+        using var records = ReadRecords(input).GetEnumerator();
+        var isLive = !records.MoveNext() || records.Current != Stopped;
+        var device = DiskFolder.LookAt(root.Handle).Device;
+        var writer = new BufferedStream(output, BlockBytes);
+        var flushedAt = Stopwatch.GetTimestamp();
+        while (records.MoveNext())
+        {
+            KeepAlive();
+            if (records.Current.Split(' ', 3) is not [var inode, var changed, var path])
+            {
+                continue;
+            }
+
+            using var file = HotSource.Open(root, path.Split('/'));
+            if (file is null || !IsAsListed(file))
+            {
+                continue;
+            }
+
+            var digest = Compute(file, KeepAlive);
+            if (IsAsListed(file))
+            {
+                WriteRecord(writer, $"{digest} {records.Current}");
+            }
+
+            // Only the file system of the folder is flushed before a copy, so on others a mapped write may not show in ctime.
+            bool IsAsListed(SafeFileHandle open)
+            {
+                var entry = DiskFolder.LookAt(open);
+                return entry.IsFile && (!isLive || (entry.Device == device && HasStamp(entry, inode, changed)));
+            }
+        }
+
+        writer.Flush();
+
+        void KeepAlive()
+        {
+            cancel.ThrowIfCancellationRequested();
+            if (Stopwatch.GetElapsedTime(flushedAt) > KeepAliveInterval)
+            {
+                WriteRecord(writer, "");
+                writer.Flush();
+                flushedAt = Stopwatch.GetTimestamp();
+            }
+        }
+    }
+
+    /// <summary>Blocks of zeros are left out, so holes need not be read and do not affect the digest.</summary>
+    /// <param name="file">A regular file.</param>
+    /// <param name="beforeBlock">Called before each block is read. It may throw to cancel.</param>
+    public static string Compute(SafeFileHandle file, Action beforeBlock)
+    {
+        var entry = DiskFolder.LookAt(file);
+        var hash = new XxHash128();
+        var buffer = new byte[Math.Min(BlockBytes, entry.Length)];
+        Span<byte> position = stackalloc byte[sizeof(long)];
+        for (var offset = 0L; offset < entry.Length; offset += BlockBytes)
+        {
+            beforeBlock();
+            if (entry.Bytes < entry.Length)
+            {
+                offset = NextDataBlock(file, offset, entry.Length);
+            }
+
+            var block = buffer.AsSpan(0, ReadBlock(file, buffer, offset));
+            if (block.ContainsAnyExcept((byte)0))
+            {
+                BinaryPrimitives.WriteInt64LittleEndian(position, offset);
+                hash.Append(position);
+                hash.Append(block);
+            }
+        }
+
+        return string.Create(CultureInfo.InvariantCulture, $"{entry.Length}:{hash.GetCurrentHashAsUInt128():x32}");
+    }
+
+    /// <summary>File names need not be UTF-8, so each byte becomes one character.</summary>
+    public static IEnumerable<string> ReadRecords(Stream input)
+    {
+        var reader = new BufferedStream(input, BlockBytes);
+        var record = new StringBuilder();
+        while (reader.ReadByte() is var next and >= 0)
+        {
+            if (next == 0)
+            {
+                yield return record.ToString();
+                record.Clear();
+            }
+            else if (record.Append((char)next).Length > MaxRecordBytes)
+            {
+                throw new IOException("A record in a list of files is too long.");
+            }
+        }
+    }
+
+    public static void WriteRecord(Stream output, string record)
+    {
+        output.Write(Encoding.Latin1.GetBytes(record));
+        output.WriteByte(0);
+    }
+
+    /// <summary>The time is in the format of find's <c>%C@</c>, which has ten decimals.</summary>
+    private static bool HasStamp(DiskEntry entry, string inode, string changed)
+    {
+        var (seconds, nanoseconds) = Math.DivRem(entry.Changed, TimeSpan.TicksPerSecond * TimeSpan.NanosecondsPerTick);
+        return inode == entry.Inode.ToString(CultureInfo.InvariantCulture)
+            && changed.StartsWith(string.Create(CultureInfo.InvariantCulture, $"{seconds}.{nanoseconds:D9}"), StringComparison.Ordinal);
+    }
+
+    private static long NextDataBlock(SafeFileHandle file, long offset, long length)
+    {
+        var data = DiskCalls.Seek(file, offset, SeekData);
+        if (data >= 0)
+        {
+            return data - (data % BlockBytes);
+        }
+
+        return Marshal.GetLastPInvokeError() == NoMoreData ? length : offset;
+    }
+
+    private static int ReadBlock(SafeFileHandle file, Span<byte> buffer, long offset)
+    {
+        var length = 0;
+        while (length < buffer.Length && RandomAccess.Read(file, buffer[length..], offset + length) is var read and > 0)
+        {
+            length += read;
+        }
+
+        return length;
+    }
+}

@@ -1,0 +1,120 @@
+using Pryvd.Agent.Data;
+using Pryvd.Hosting;
+using Pryvd.Operations.Work;
+using Pryvd.Tests.Agent.Drivers;
+using Pryvd.Tests.Outside;
+
+namespace Pryvd.Tests.Operations;
+
+/// <summary>A copy equals its source or fails, whatever rsync reports. OLD_RSYNC may name an rsync before 3.3.0.</summary>
+public sealed class VerifiedCopyTests : IAsyncLifetime
+{
+    private readonly GuardLab _lab = new();
+    private CopyProgress _progress = null!;
+    private TreeSource _source = null!;
+
+    private string Home => $"{_lab.Folder}/home";
+
+    private string Copy => $"{_lab.Folder}/copy";
+
+    [ProgramFact("rsync", asRoot: true)]
+    public async Task An_old_rsync_copies_files_that_now_end_in_zeros_and_keeps_holes()
+    {
+        var old = Environment.GetEnvironmentVariable("OLD_RSYNC") ?? Rsync.Find("here");
+        var rounds = Rounds($"""
+            [ "$1" != --version ] || exec echo 'rsync  version 3.2.7  protocol version 31'
+            exec {old} "$@"
+            """);
+        await File.WriteAllBytesAsync($"{Home}/live", [1, 2, 3, 4]);
+        await File.WriteAllBytesAsync($"{Home}/last", [1, 2, 3, 4]);
+        await rounds.FirstAsync(verify: false, default);
+
+        await File.WriteAllBytesAsync($"{Home}/live", [1, 2, 0, 0]);
+        await using (var sparse = File.Create($"{Home}/sparse"))
+        {
+            sparse.Position = 64 << 20;
+            sparse.WriteByte(1);
+        }
+
+        await rounds.FirstAsync(verify: false, default);
+        Assert.Equal([1, 2, 0, 0], await File.ReadAllBytesAsync($"{Copy}/live"));
+
+        await File.WriteAllBytesAsync($"{Home}/last", [1, 2, 3, 0]);
+        _source.IsLive = false;
+        await rounds.LastAsync(default);
+
+        Assert.Equal([1, 2, 3, 0], await File.ReadAllBytesAsync($"{Copy}/last"));
+        Assert.InRange(WholeFolder.Size(Copy), 0, 1 << 20);
+    }
+
+    [ProgramFact("rsync", asRoot: true)]
+    public async Task A_copy_that_stays_wrong_fails_while_the_instance_still_runs()
+    {
+        await File.WriteAllTextAsync($"{Home}/data", "right");
+
+        await Assert.ThrowsAsync<WorkException>(() => Damaging($"printf wrong >{Copy}/data").FirstAsync(verify: false, default));
+    }
+
+    [ProgramFact("rsync", asRoot: true)]
+    public async Task A_last_copy_fails_if_a_file_is_wrong_or_missing()
+    {
+        await File.WriteAllTextAsync($"{Home}/data", "older");
+        await Damaging(":").FirstAsync(verify: false, default);
+        await File.WriteAllTextAsync($"{Home}/data", "right");
+        _source.IsLive = false;
+
+        await Assert.ThrowsAsync<WorkException>(() => Damaging($"printf wrong >{Copy}/data").LastAsync(default));
+        await Assert.ThrowsAsync<WorkException>(() => Damaging($"rm {Copy}/data").LastAsync(default));
+        await Damaging(":").LastAsync(default);
+
+        Assert.Equal("right", await File.ReadAllTextAsync($"{Copy}/data"));
+    }
+
+    [ProgramFact("rsync", asRoot: true)]
+    public async Task Verify_finds_and_repairs_damage_in_files_that_were_verified_before()
+    {
+        await File.WriteAllTextAsync($"{Home}/data", "right");
+        File.SetLastWriteTimeUtc($"{Home}/data", DateTime.UnixEpoch);
+        var rounds = Damaging(":");
+        await rounds.FirstAsync(verify: false, default);
+        await File.WriteAllTextAsync($"{Copy}/data", "wrong");
+        File.SetLastWriteTimeUtc($"{Copy}/data", DateTime.UnixEpoch);
+
+        await rounds.FirstAsync(verify: true, default);
+
+        Assert.Equal("right", await File.ReadAllTextAsync($"{Copy}/data"));
+    }
+
+    public async Task InitializeAsync()
+    {
+        Directory.CreateDirectory(Home);
+        Directory.CreateDirectory(Copy);
+        await File.WriteAllTextAsync($"{Home}/{HomeMarker.FileName}", "{}");
+        _progress = new CopyProgress($"{_lab.Folder}/progress", TimeProvider.System);
+        _source = new TreeSource(_lab.Driver, new OfferedHome(Home, $"{_lab.Folder}/rsync.conf"), random: null);
+    }
+
+    public async Task DisposeAsync()
+    {
+        _progress.Dispose();
+        await _lab.DisposeAsync();
+    }
+
+    private CopyRounds Damaging(string damage) => Rounds($"""
+        rsync "$@" || exit
+        [ "$1" = --version ] || {damage}
+        """);
+
+    /// <param name="script">Runs in place of rsync at the target.</param>
+    private CopyRounds Rounds(string script)
+    {
+        var program = $"{_lab.Folder}/rsync-{Guid.NewGuid():N}";
+
+        // Installed by another process: a file that this one has had open for writing may be busy when it is executed.
+        File.WriteAllText($"{program}.text", $"#!/bin/sh\n{script}\n");
+        using var install = System.Diagnostics.Process.Start("install", [$"{program}.text", program]);
+        install.WaitForExit();
+        var files = new CopiedFiles(_lab.Driver, Copy, $"{_lab.Folder}/lists", new SourceWords(_source, _progress));
+        return new CopyRounds(new CopyPass(_lab.Driver, new HomeCopy(program, Copy), _progress, _source), files);
+    }
+}
