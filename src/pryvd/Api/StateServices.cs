@@ -22,6 +22,7 @@ internal sealed class StateServices
     private readonly JobService _jobs;
     private readonly UserService _users;
     private readonly BackupService _backups;
+    private readonly DataCopyService _copies;
     private readonly ReceiverService _receivers;
 
     public StateServices(NodeHost host, LeaderCalls leader, ArtifactStore artifacts, Serilog.ILogger log, WatchLimits? limits = null)
@@ -44,6 +45,7 @@ internal sealed class StateServices
         _jobs = new JobService(host, leader, reads, writes, watches, _logs);
         _users = new UserService(host, leader, reads, writes, watches);
         _backups = new BackupService(host, leader, writes);
+        _copies = new DataCopyService(host, leader, writes);
         _receivers = new ReceiverService(host, leader);
     }
 
@@ -60,11 +62,13 @@ internal sealed class StateServices
         _jobs.Register();
         _users.Register();
         _backups.Register();
+        _copies.Register();
     }
 
     public IServiceCollection AddTo(IServiceCollection services) => services
         .AddSingleton(_tokens).AddSingleton(_nodes).AddSingleton(_vars).AddSingleton(_events).AddSingleton(_snapshots)
-        .AddSingleton(_components).AddSingleton(_routes).AddSingleton(_figures).AddSingleton(_logs).AddSingleton(_programs).AddSingleton(_jobs).AddSingleton(_users).AddSingleton(_backups).AddSingleton(_receivers);
+        .AddSingleton(_components).AddSingleton(_routes).AddSingleton(_figures).AddSingleton(_logs).AddSingleton(_programs).AddSingleton(_jobs).AddSingleton(_users).AddSingleton(_backups).AddSingleton(_receivers)
+        .AddSingleton(_copies);
 
     public static void Map(IEndpointRouteBuilder app)
     {
@@ -81,6 +85,7 @@ internal sealed class StateServices
         app.MapGrpcService<JobService>();
         app.MapGrpcService<UserService>();
         app.MapGrpcService<BackupService>();
+        app.MapGrpcService<DataCopyService>();
         app.MapGrpcService<ReceiverService>();
     }
 }

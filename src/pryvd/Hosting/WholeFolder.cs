@@ -17,7 +17,7 @@ internal static class WholeFolder
     /// <summary>In which 'find' counts.</summary>
     private const int BytesOfBlock = 512;
 
-    /// <exception cref="IOException">Something of it is left.</exception>
+    /// <exception cref="IOException">A file system is mounted in the folder, or the deletion is incomplete.</exception>
     public static void Delete(string folder)
     {
         if (FileFacts.OfPath(folder) is null)
@@ -25,7 +25,8 @@ internal static class WholeFolder
             return;
         }
 
-        Run(["rm", "-rf", "--", folder], $"{folder} could not be deleted");
+        MountTable.RequireNoMount(folder);
+        Run(["rm", "-rf", "--one-file-system", "--", folder], $"{folder} could not be deleted");
     }
 
     /// <summary>Makes it all a user's, the folder itself last. A file that has names elsewhere, too, stays as it is.</summary>

@@ -124,6 +124,21 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         return host.Workloads.DecideDataAsync(request, context.CancellationToken);
     }
 
+    public override async Task<Pryv.V1.ListCopiesReply> ListCopies(Pryv.V1.ListCopiesRequest request, ServerCallContext context)
+    {
+        access.RequireNode(context);
+        var session = host.RequireSession();
+        var copies = await LocalCopies.ListAsync(session, request.Component, request.Measure, context.CancellationToken);
+        return new Pryv.V1.ListCopiesReply { Copies = { copies.Select(CopyMessages.ToProto) } };
+    }
+
+    public override async Task<Pryv.V1.DeleteCopyReply> DeleteCopy(Pryv.V1.DeleteCopyRequest request, ServerCallContext context)
+    {
+        access.RequirePerson(context, request);
+        await LocalCopies.DeleteAsync(host.RequireSession(), request.Id, context);
+        return new Pryv.V1.DeleteCopyReply();
+    }
+
     public override async Task<RemovalAnswer> FindRemoval(RemovalQuestion request, ServerCallContext context)
     {
         var session = host.RequireSession();

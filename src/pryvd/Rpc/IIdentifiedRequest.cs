@@ -63,6 +63,8 @@ namespace Pryv.V1
 
     public sealed partial class RestoreBackupRequest : IIdentifiedRequest;
 
+    public sealed partial class RestoreCopyRequest : IIdentifiedRequest;
+
     public sealed partial class CreateBackupRequest : IIdentifiedRequest;
 
     public sealed partial class SwitchOverRequest : IStartingRequest;

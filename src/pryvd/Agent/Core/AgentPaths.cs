@@ -1,5 +1,6 @@
 using System.Globalization;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 
 namespace Pryvd.Agent.Core;
 
@@ -9,7 +10,7 @@ public sealed record AgentPaths(string Data)
 {
     public const string ArrivingMark = ".moving-";
     public const string CopyingMark = ".copying-";
-    public const string DepartedMark = ".moved-";
+    public const string DepartedMark = CopyPolicy.RetiredSuffix;
     public const string StandbyMark = ".standby";
 
     /// <summary>What was in the way of other data, or was given up for it.</summary>

@@ -28,7 +28,7 @@ internal static class CopiedHome
         // A daemon of version 0.2 began the copy.
         if (Directory.Exists(open) && !Directory.Exists(copy))
         {
-            Directory.Move(open, copy);
+            CopyStore.Rename(open, copy);
         }
 
         // Whoever looks beside the homes sees how far the copy is.
@@ -59,7 +59,7 @@ internal static class CopiedHome
     /// <summary>What is left of a copy, or of the folder above it once that is the home.</summary>
     public static void Delete(AgentPaths paths, InstanceId instance, long job)
     {
-        WholeFolder.Delete(paths.CopyLink(instance, job));
-        WholeFolder.Delete(Path.GetDirectoryName(paths.Copied(instance, job))!);
+        CopyStore.Delete(paths.CopyLink(instance, job));
+        CopyStore.Delete(Path.GetDirectoryName(paths.Copied(instance, job))!);
     }
 }

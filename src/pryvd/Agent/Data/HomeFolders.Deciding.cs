@@ -48,7 +48,7 @@ internal sealed partial class HomeFolders
                 PutAside(home);
             }
 
-            PurgedHomes.Bring(() => Move(source, home), home);
+            CopyStore.Adopt(() => Move(source, home), home);
         }
 
         // It may be of another machine.
@@ -123,7 +123,7 @@ internal sealed partial class HomeFolders
 
         try
         {
-            Directory.Move(source, home);
+            CopyStore.Rename(source, home);
         }
         catch (IOException failure) when ((failure.HResult & 0xffff) == OtherDisk)
         {

@@ -198,7 +198,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     {
         if (Directory.Exists(paths.Scratch(instance)))
         {
-            WholeFolder.Delete(paths.Scratch(instance));
+            CopyStore.Delete(paths.Scratch(instance));
             new FormerOwners(paths.Scratch(instance)).Forget();
         }
 
@@ -314,7 +314,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
             Directory.Delete(folder);
         }
 
-        Directory.Move(copied, folder);
+        CopyStore.Rename(copied, folder);
         new FormerOwners(folder).Forget();
         CopiedHome.Delete(paths, order.Instance, order.HomeJob);
         DurableFile.Flush(Path.GetDirectoryName(folder)!);
@@ -337,7 +337,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
             var aside = $"{home ?? folder}{AgentPaths.FormerMark}{number}";
             if (!Path.Exists(aside))
             {
-                Directory.Move(folder, aside);
+                CopyStore.Rename(folder, aside);
                 DurableFile.Flush(Path.GetDirectoryName(folder)!);
                 return aside;
             }

@@ -17,6 +17,9 @@ internal sealed partial record StandbyFolder(string Path)
 {
     private const int MostNote = 4_096;
 
+    /// <summary>A name in the note that no tree ever has.</summary>
+    private const string NoTree = "none";
+
     private static readonly string[] _trees = ["a", "b", "c"];
 
     private string NoteFile => $"{Path}/whole";
@@ -27,7 +30,14 @@ internal sealed partial record StandbyFolder(string Path)
     public string Work => $"{Path}/work";
 
     /// <summary>Null while no copy is whole, and when it has become the home.</summary>
-    public WholeTree? Whole => File.Exists(NoteFile) && PlainFile.Read(NoteFile, MostNote) is { } json && JsonSerializer.Deserialize(json, NoteFormat.Default.WholeTree) is { } noted && Directory.Exists(TreeOf(noted.Tree)) ? noted : null;
+    public WholeTree? Whole => Noted is { } noted && Directory.Exists(TreeOf(noted.Tree)) ? noted : null;
+
+    /// <summary>The pre-update copy, or null. It remains when a failover has turned the whole tree into the home.</summary>
+    public KeptTree? Kept => Noted?.Kept is { } kept && Directory.Exists(TreeOf(kept.Tree)) ? kept : null;
+
+    private WholeTree? Noted => File.Exists(NoteFile) && PlainFile.Read(NoteFile, MostNote) is { } json
+        ? JsonSerializer.Deserialize(json, NoteFormat.Default.WholeTree)
+        : null;
 
     /// <summary>When it is deleted, because this node does not keep the standby any more; null while it does.</summary>
     public DateTimeOffset? KeptUntil => File.Exists(FormerFile) ? DateTimeOffset.Parse(File.ReadAllText(FormerFile), CultureInfo.InvariantCulture) : null;
@@ -59,8 +69,8 @@ internal sealed partial record StandbyFolder(string Path)
     {
         get
         {
-            var whole = Whole;
-            return _trees.First(tree => tree != whole?.Tree && tree != whole?.Kept?.Tree);
+            var (whole, kept) = (Whole, Kept);
+            return _trees.First(tree => tree != whole?.Tree && tree != kept?.Tree);
         }
     }
 
@@ -78,11 +88,11 @@ internal sealed partial record StandbyFolder(string Path)
         }
 
         // Where a tree was kept and is not any more, one is left over.
-        foreach (var spare in _trees.Where(name => name != tree && name != Whole?.Tree && name != Whole?.Kept?.Tree))
+        foreach (var spare in _trees.Where(name => name != tree && name != Whole?.Tree && name != Kept?.Tree))
         {
             File.Delete(FilesOf(spare));
             File.Delete(TouchedOf(spare));
-            WholeFolder.Delete(TreeOf(spare));
+            CopyStore.Delete(TreeOf(spare));
         }
 
         foreach (var former in Directory.GetFiles(Work, "boot-*").Where(file => file != BootFile))
@@ -109,6 +119,16 @@ internal sealed partial record StandbyFolder(string Path)
 
         File.SetUnixFileMode(Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         Directory.CreateDirectory(Work);
+
+        // After a failover the note names a tree that is gone. A new tree of that name must not count as complete.
+        lock (_gate)
+        {
+            if (Whole is null && Noted is { Tree: not NoTree } stale)
+            {
+                File.Delete(FilesOf(stale.Tree));
+                Write(stale with { Tree = NoTree, Job = 0, Kept = Kept });
+            }
+        }
     }
 
     /// <summary>All of the tree is on the disk when this is called.</summary>
@@ -123,7 +143,7 @@ internal sealed partial record StandbyFolder(string Path)
                 throw new IOException($"Job {taken.Job} makes this standby the home.");
             }
 
-            Write(whole with { Kept = Whole?.Kept });
+            Write(whole with { Kept = Kept });
         }
     }
 
@@ -142,16 +162,16 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>The tree from before an update that is of this moment; null for none. One of another moment is from before another update.</summary>
-    public string? KeptOf(long momentMs) => Whole?.Kept is { } kept && kept.MomentMs == momentMs ? TreeOf(kept.Tree) : null;
+    public string? KeptOf(long momentMs) => Kept is { } kept && kept.MomentMs == momentMs ? TreeOf(kept.Tree) : null;
 
     /// <summary>The next round may change it again.</summary>
     public void KeepNothing()
     {
         lock (_gate)
         {
-            if (Whole is { Kept: not null } whole)
+            if (Noted is { Kept: not null } noted)
             {
-                Write(whole with { Kept = null });
+                Write(noted with { Kept = null });
             }
         }
     }
@@ -186,7 +206,7 @@ internal sealed partial record StandbyFolder(string Path)
         }
 
         File.Move(FilesOf(tree), files, overwrite: true);
-        Directory.Move(TreeOf(tree), to);
+        CopyStore.Rename(TreeOf(tree), to);
         DurableFile.Flush(Path);
         return true;
     }
@@ -214,7 +234,7 @@ internal sealed partial record StandbyFolder(string Path)
 
         (former with { KeptUntil = until }).Write(TreeOf(tree));
         File.Delete(FilesOf(tree));
-        return HomeFolders.PutAside(TreeOf(tree), Path[..^AgentPaths.StandbyMark.Length]);
+        return CopyStore.PutAside(TreeOf(tree), Path[..^AgentPaths.StandbyMark.Length]);
     }
 
     /// <summary>The job came to nothing. Owners may have changed for it, so the tree is compared as a whole when its turn comes.</summary>

@@ -1,8 +1,9 @@
 using System.Diagnostics;
 using Pryvd.Agent.Core;
+using Pryvd.Agent.Data;
 using Pryvd.Hosting;
 using Pryvd.Model;
-using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 
 namespace Pryvd.Agent.Measuring;
 
@@ -49,9 +50,14 @@ internal sealed class DiskUse(AgentPaths paths)
         from component in Entries(above)
         from folder in Entries(component)
         let name = Path.GetRelativePath(above, folder)
-        select (folder, InstanceId.TryParse(name, out _) ? name
-            : name.Contains(AgentPaths.CopyingMark, StringComparison.Ordinal) || name.Contains(AgentPaths.ArrivingMark, StringComparison.Ordinal) ? "copies that jobs make"
-            : "former homes of instances");
+        select (folder, CopyCatalog.Classify(default, name).Role switch
+        {
+            CopyRole.Home => name,
+            CopyRole.Standby => "standbys",
+            CopyRole.Staging => "copies that jobs make",
+            CopyRole.Orphaned => "orphaned folders",
+            _ => "former homes of instances",
+        });
 
     private static string[] Entries(string folder) => Directory.Exists(folder) ? Directory.GetDirectories(folder) : [];
 

@@ -210,7 +210,7 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         try
         {
-            PurgedHomes.PutAside(_parts.Self.Paths.Home(order.Instance), _parts.Session.ClusterId, _parts.Session.Store.Read().State.Running.EmptyFrom(order.Instance.Component));
+            CopyStore.TrashIfPurged(_parts.Self.Paths, order.Instance, _parts.Session.ClusterId, _parts.Session.Store.Read().State);
             if (_parts.Folders.Make(order) is { } aside)
             {
                 _parts.Session.Parts.Logger.LogWarning("{Message}", aside);

@@ -3,7 +3,6 @@ using System.Text;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Pryv.Internal.V1;
-using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Hosting;
 using Pryvd.Sessions;
@@ -60,8 +59,7 @@ internal sealed class Removal
     /// <summary>Looks once an hour which of its data lives elsewhere by now.</summary>
     private async Task TidyAsync(CancellationToken stop)
     {
-        var paths = new AgentPaths(Path.GetFullPath(_session.Parts.Folder.Path));
-        var homes = new RemovedHomes(paths, new HomeFolders(paths, _session.ClusterId, _session.Parts.Clock), $"{Mark}-hours");
+        var homes = new RemovedHomes(CopyCatalog.Of(_session), $"{Mark}-hours");
         while (true)
         {
             if ((await AskAllAsync(stop).ConfigureAwait(false)).FirstOrDefault(IsProof)?.Elsewhere.ToHashSet(StringComparer.Ordinal) is { } elsewhere)

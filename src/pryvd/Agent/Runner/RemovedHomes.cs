@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
-using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Hosting;
+using Pryvd.Model.Copies;
 
 namespace Pryvd.Agent.Runner;
 
@@ -10,10 +10,9 @@ namespace Pryvd.Agent.Runner;
 /// Data on a machine that was taken out of the cluster, of instances that live elsewhere by now. It is named in the status of the machine, and deleted when the machine has run for long enough.
 /// What lives nowhere else stays. No clock decides it: the hours are counted in a file while the daemon runs, and anew when one more instance lives elsewhere, or does so again: it may have lost its data there.
 /// </summary>
-/// <param name="paths">Of this node.</param>
-/// <param name="homes">Those that are here.</param>
+/// <param name="catalog">The copies on this machine.</param>
 /// <param name="countFile">Has the hours, and the instances for which they count.</param>
-internal sealed class RemovedHomes(AgentPaths paths, HomeFolders homes, string countFile)
+internal sealed class RemovedHomes(CopyCatalog catalog, string countFile)
 {
     /// <param name="elsewhere">Instances that run well on other nodes.</param>
     /// <param name="keptHours">How long they are kept; 0 for ever.</param>
@@ -22,7 +21,8 @@ internal sealed class RemovedHomes(AgentPaths paths, HomeFolders homes, string c
     /// <exception cref="IOException">The disk refused.</exception>
     public string Look(IReadOnlyCollection<string> elsewhere, int keptHours, Action<string> say)
     {
-        var here = homes.All().Instances.Where(home => elsewhere.Contains(home.ToString())).ToList();
+        var copies = catalog.Scan().Where(copy => CopyPolicy.IsSuperseded(copy, elsewhere)).ToList();
+        var here = copies.Select(copy => copy.Instance!.Value).Distinct().ToList();
         var (hours, known) = Read();
         var counted = known.Where(elsewhere.Contains).ToList();
         if (counted.Count < known.Length)
@@ -39,16 +39,19 @@ internal sealed class RemovedHomes(AgentPaths paths, HomeFolders homes, string c
 
         if (keptHours > 0 && hours >= keptHours)
         {
-            foreach (var home in here)
+            var deletions = copies.Select(copy => new RetentionDecision(copy, RetentionAction.Delete, copy));
+            foreach (var message in new CopyRetention(catalog).Apply(deletions))
             {
-                WholeFolder.Delete(paths.Home(home));
-                say($"The data of {home} was deleted here: this node was taken out of the cluster, and the instance lives elsewhere.");
+                say(message);
             }
 
-            return "";
+            var remaining = catalog.Scan().Where(copy => CopyPolicy.IsSuperseded(copy, elsewhere)).Select(copy => copy.Folder).ToList();
+            return remaining.Count == 0
+                ? ""
+                : $"Cannot delete {string.Join(", ", remaining)} in {catalog.Paths.Homes}. The log of the daemon has the reason.";
         }
 
-        return here.Count == 0 ? "" : $"This machine has data of {string.Join(", ", here)} in {paths.Homes}, though {(here.Count == 1 ? "it lives" : "they live")} elsewhere by now. "
+        return here.Count == 0 ? "" : $"This machine has data of {string.Join(", ", here)} in {catalog.Paths.Homes}, though {(here.Count == 1 ? "it lives" : "they live")} elsewhere by now. "
             + (keptHours > 0 ? string.Create(CultureInfo.InvariantCulture, $"It is deleted when this machine has run for {keptHours - hours} more hours.") : "Delete it when nobody needs it.");
     }
 

@@ -91,6 +91,8 @@ internal sealed class Connection : IDisposable
 
     public Backups.BackupsClient Backups => new(_channel);
 
+    public DataCopies.DataCopiesClient Data => new(_channel);
+
     public Routes.RoutesClient Routes => new(_channel);
 
     public Figures.FiguresClient Figures => new(_channel);

@@ -73,6 +73,9 @@ public static class RestoreJob
     /// <summary>Of which moment the copy from before an update is that a job fetches. Several nodes may have one, from before other updates.</summary>
     public static long MomentOf(Job job) => job.Work?.Command.Split(' ') is [_, var moment, Kept] && long.TryParse(moment, NumberStyles.None, CultureInfo.InvariantCulture, out var momentMs) ? momentMs : 0;
 
+    /// <summary>The copy from the catalogue that a job restores. Null for all other jobs.</summary>
+    public static CopySource? SourceOf(Job job) => job.Kind == Name ? CopySource.Parse(job[Copy]) : null;
+
     private static StepResult Fetch(Job job, StepInput input) => With(job, input, held =>
     {
         var name = NodeOf(input, held);
@@ -194,7 +197,12 @@ public static class RestoreJob
         return result.Turn == StepTurn.Done ? StepResult.Wait($"{copy.Instance} follows anew") with { Job = next } : result;
     }
 
-    private static string NameOf(Job job) => job[Copy] == Kept ? "the copy from before the update" : $"backup {job[Copy][..8]}";
+    private static string NameOf(Job job) => job[Copy] switch
+    {
+        Kept => "the copy from before the update",
+        _ when SourceOf(job) is { } source => $"copy {source.Id}",
+        var backup => $"backup {backup[..8]}",
+    };
 
     private static JobWork WorkOf(Assignment held, string way) => new() { Node = held.Node, Action = JobWork.Put, Command = $"{way} {held.Instance}" };
 

@@ -20,10 +20,10 @@ public sealed class PurgedHomesTests : IDisposable
     {
         var (old, young, other) = (Home("core", 0, 7), Home("core", 1, 12), Home("web", 0, 7));
         Directory.CreateDirectory($"{Paths.Homes}/core/2");
-        new PurgedHomes(Paths, "cluster-1").Tidy(State(emptyFrom: 0)).ToList();
+        Run("cluster-1", State(emptyFrom: 0));
         Assert.True(Directory.Exists(old));
 
-        Assert.Single(new PurgedHomes(Paths, "cluster-1").Tidy(State(emptyFrom: 10)).ToList());
+        Assert.Single(Run("cluster-1", State(emptyFrom: 10)));
         Assert.Equal((false, true, true, true), (Directory.Exists(old), Directory.Exists(young), Directory.Exists(other), Directory.Exists($"{Paths.Homes}/core/2")));
     }
 
@@ -32,20 +32,20 @@ public sealed class PurgedHomesTests : IDisposable
     public void An_instance_that_starts_meanwhile_begins_with_a_home_of_its_own()
     {
         var home = Home("core", 0, 7);
-        Assert.NotNull(PurgedHomes.PutAside(home, "cluster-1", emptyFrom: 10));
+        Assert.True(CopyStore.TrashIfPurged(Paths, Make.Core0, "cluster-1", State(emptyFrom: 10)));
         new HomeFolders(Paths, "cluster-1", TimeProvider.System).Make(Make.Assignment(Make.Core0, 12));
         Assert.False(File.Exists($"{home}/data"));
 
-        new PurgedHomes(Paths, "cluster-1").Tidy(State(emptyFrom: 10)).ToList();
+        Run("cluster-1", State(emptyFrom: 10));
         Assert.Equal([home], Directory.GetDirectories($"{Paths.Homes}/core"));
-        Assert.Null(PurgedHomes.PutAside(home, "cluster-1", emptyFrom: 10));
+        Assert.False(CopyStore.TrashIfPurged(Paths, Make.Core0, "cluster-1", State(emptyFrom: 10)));
     }
 
     [Fact]
     public void The_name_of_a_component_deletes_nothing()
     {
         var home = Home("db.purged-1", 0, 7);
-        Assert.Empty(new PurgedHomes(Paths, "cluster-1").Tidy(State(emptyFrom: 10)).ToList());
+        Assert.Empty(Run("cluster-1", State(emptyFrom: 10)));
         Assert.True(File.Exists($"{home}/data"));
     }
 
@@ -55,7 +55,7 @@ public sealed class PurgedHomesTests : IDisposable
     {
         var restored = Paths.Arriving(Make.Core0, 12);
         Directory.Move(Home("core", 0, 7), restored);
-        Assert.Empty(new PurgedHomes(Paths, "cluster-1").Tidy(State(emptyFrom: 10)).ToList());
+        Assert.Empty(Run("cluster-1", State(emptyFrom: 10)));
         Assert.True(File.Exists($"{restored}/data"));
     }
 
@@ -66,24 +66,37 @@ public sealed class PurgedHomesTests : IDisposable
         var filled = new FilledHome(Paths, "cluster-1", Make.Core0);
         filled.Begin(DateTimeOffset.UtcNow);
         File.WriteAllText($"{filled.Folder}/data", "x");
-        Assert.Empty(new PurgedHomes(Paths, "cluster-1").Tidy(State(emptyFrom: 10)).ToList());
+        Assert.Empty(Run("cluster-1", State(emptyFrom: 10)));
 
         filled.Open();
-        Assert.Null(PurgedHomes.PutAside(filled.Folder, "cluster-1", emptyFrom: 10));
+        Assert.False(CopyStore.TrashIfPurged(Paths, Make.Core0, "cluster-1", State(emptyFrom: 10)));
         new HomeFolders(Paths, "cluster-1", TimeProvider.System).Make(Make.Assignment(Make.Core0, 12));
         Assert.True(File.Exists($"{filled.Folder}/data"));
-        Assert.NotNull(PurgedHomes.PutAside(filled.Folder, "cluster-1", emptyFrom: 20));
+        Assert.True(CopyStore.TrashIfPurged(Paths, Make.Core0, "cluster-1", State(emptyFrom: 20)));
+    }
+
+    [Fact]
+    public void Retired_folders_and_standbys_without_a_marker_are_purged_too()
+    {
+        Directory.CreateDirectory(Paths.Departed(Make.Core0, 3));
+        Directory.CreateDirectory(Paths.Standby(Make.Core0));
+
+        Assert.Equal(2, Run("cluster-1", State(emptyFrom: 10)).Count);
+        Assert.Empty(Directory.GetFileSystemEntries($"{Paths.Homes}/core"));
     }
 
     [Fact]
     public void Homes_of_other_clusters_stay()
     {
         var home = Home("core", 0, 7);
-        Assert.Empty(new PurgedHomes(Paths, "cluster-2").Tidy(State(emptyFrom: 10)).ToList());
+        Assert.Empty(Run("cluster-2", State(emptyFrom: 10)));
         Assert.True(File.Exists($"{home}/data"));
     }
 
     public void Dispose() => _folder.Dispose();
+
+    private IReadOnlyList<string> Run(string clusterId, ClusterState state) =>
+        new CopyRetention(new CopyCatalog(Paths, clusterId, new NodeId("n1"))).Run(state, DateTimeOffset.UtcNow);
 
     private string Home(string component, int ordinal, long generation)
     {

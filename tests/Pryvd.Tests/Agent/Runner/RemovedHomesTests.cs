@@ -12,6 +12,24 @@ public sealed class RemovedHomesTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
 
+    private RemovedHomes Removed => new(new CopyCatalog(new AgentPaths(_folder.Path), "cluster-1", new("n1")), _folder.In("hours"));
+
+    [Fact]
+    public void A_removed_machine_also_deletes_standbys_and_retired_homes_but_no_orphans()
+    {
+        var paths = new AgentPaths(_folder.Path);
+        string[] superseded = [paths.Standby(Make.Core0), paths.Departed(Make.Core0, 3), $"{paths.Home(Make.Core0)}.former-1"];
+        string[] others = [$"{paths.Home(Make.Core0)}.mine", paths.Standby(new InstanceId("core", 1))];
+        Array.ForEach([.. superseded, .. others], folder => Directory.CreateDirectory(folder));
+
+        Assert.Contains("core/0", Removed.Look(["core/0"], 1, _ => { }), StringComparison.Ordinal);
+        Assert.All(superseded, folder => Assert.True(Directory.Exists(folder)));
+        Removed.Count();
+
+        Assert.Equal("", Removed.Look(["core/0"], 1, _ => { }));
+        Assert.Equal(others, Directory.GetDirectories($"{paths.Homes}/core").Order(StringComparer.Ordinal));
+    }
+
     [Fact]
     public void S9_data_that_lives_elsewhere_is_named_and_then_deleted_and_all_other_stays()
     {
@@ -21,13 +39,13 @@ public sealed class RemovedHomesTests : IDisposable
         folders.Make(Make.Assignment(moved, 7));
         folders.Make(Make.Assignment(alone, 8));
         var said = new List<string>();
-        string Look(int hours) => new RemovedHomes(paths, folders, _folder.In("hours")).Look(["core/0"], hours, said.Add);
+        string Look(int hours) => Removed.Look(["core/0"], hours, said.Add);
 
         Assert.Contains("data of core/0 in", Look(2), StringComparison.Ordinal);
         Assert.Contains("2 more hours", Look(2), StringComparison.Ordinal);
-        new RemovedHomes(paths, folders, _folder.In("hours")).Count();
+        Removed.Count();
         Assert.Contains("1 more hours", Look(2), StringComparison.Ordinal);
-        new RemovedHomes(paths, folders, _folder.In("hours")).Count();
+        Removed.Count();
         Assert.Contains("when nobody needs it", Look(0), StringComparison.Ordinal);
         Assert.Empty(said);
 
@@ -45,7 +63,7 @@ public sealed class RemovedHomesTests : IDisposable
         folders.Make(Make.Assignment(new InstanceId("core", 0), 7));
         folders.Make(Make.Assignment(new InstanceId("core", 1), 8));
         var said = new List<string>();
-        var homes = new RemovedHomes(paths, folders, _folder.In("hours"));
+        var homes = Removed;
 
         Assert.Contains("2 more hours", homes.Look(["core/0"], 2, said.Add), StringComparison.Ordinal);
         homes.Count();
@@ -66,7 +84,7 @@ public sealed class RemovedHomesTests : IDisposable
         var paths = new AgentPaths(_folder.Path);
         var folders = new HomeFolders(paths, "cluster-1", TimeProvider.System);
         folders.Make(Make.Assignment(new InstanceId("core", 0), 7));
-        var homes = new RemovedHomes(paths, folders, _folder.In("hours"));
+        var homes = Removed;
         homes.Look(["core/0"], 2, _ => { });
         homes.Count();
         homes.Look([], 2, _ => { });

@@ -42,9 +42,7 @@ public sealed class FormerHomesTests : IDisposable
         Assert.Equal(HomeList.Empty, Folders.All());
         Assert.Equal("old", File.ReadAllText($"{Home}.moved-17/data"));
         Assert.Empty(Tidy(state, Now.AddHours(23)));
-        Assert.Equal((false, true), (IsDue(23), IsDue(25)));
         Assert.Single(Tidy(state, Now.AddHours(25)));
-        Assert.False(IsDue(25));
         Assert.Empty(Directory.GetDirectories(Path.GetDirectoryName(Home)!));
     }
 
@@ -72,7 +70,7 @@ public sealed class FormerHomesTests : IDisposable
         Assert.Single(Tidy(state, Now));
 
         Assert.Contains("until 2026-01-31", Assert.Single(Tidy(state with { Nodes = Nodes.Put(holder with { State = NodeState.Decommissioned }) }, Now)), StringComparison.Ordinal);
-        Assert.Equal(["core/0.moved-17 2026-01-31"], new FormerHomes(Paths, Order.Node).Left());
+        Assert.Equal(["core/0.moved-17 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()));
     }
 
     /// <summary>S7: the instance went on elsewhere with a backup or with nothing, so what was written since is nowhere else.</summary>
@@ -85,7 +83,7 @@ public sealed class FormerHomesTests : IDisposable
         state = state with { Jobs = state.Jobs.SetItem(Number, RehomeJob.Of(Make.Core0, null) with { Id = Number, State = JobState.Done }) };
 
         Assert.Contains("homes/core/0.moved-17 until 2026-01-31", Assert.Single(Tidy(state, Now)), StringComparison.Ordinal);
-        Assert.Equal(["core/0.moved-17 2026-01-31"], new FormerHomes(Paths, Order.Node).Left());
+        Assert.Equal(["core/0.moved-17 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()));
         Assert.Empty(Tidy(state, Now.AddDays(29)));
         Assert.Equal("newest", File.ReadAllText($"{Home}.moved-17/data"));
         Assert.Single(Tidy(state, Now.AddDays(31)));
@@ -108,7 +106,7 @@ public sealed class FormerHomesTests : IDisposable
         }
 
         Assert.Contains("until 2026-01-31", Assert.Single(Tidy(state, Now)), StringComparison.Ordinal);
-        Assert.Equal([$"core/0.moved-{(wasOff ? Number + 1 : Number)} 2026-01-31"], new FormerHomes(Paths, Order.Node).Left());
+        Assert.Equal([$"core/0.moved-{(wasOff ? Number + 1 : Number)} 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()));
         Assert.Empty(Tidy(state, Now.AddDays(29)));
     }
 
@@ -163,15 +161,93 @@ public sealed class FormerHomesTests : IDisposable
     }
 
     [Fact]
-    public void A_former_home_with_a_damaged_marker_is_named_once_and_the_others_are_tidied_up()
+    public void A_retired_home_with_a_damaged_marker_is_kept_like_one_that_was_left_behind()
     {
-        Folders.Make(Order);
-        File.WriteAllText($"{Directory.CreateDirectory(Paths.Departed(new InstanceId("a", 0), 3)).FullName}/{HomeMarker.FileName}", "{ nonsense");
-        var former = new FormerHomes(Paths, Order.Node);
+        var folder = Directory.CreateDirectory(Paths.Departed(Make.Core0, 3)).FullName;
+        File.WriteAllText($"{folder}/{HomeMarker.FileName}", "{ nonsense");
         var state = State(MovedOrder with { Node = Other }, JobState.Done);
 
-        Assert.Equal(2, former.Tidy(state, Now).Count());
-        Assert.Empty(former.Tidy(state, Now));
+        Tidy(state, Now);
+        Assert.Equal(["core/0.moved-3 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()));
+        Tidy(state, Now.AddDays(31));
+        Assert.Empty(Directory.GetFileSystemEntries(Path.GetDirectoryName(Home)!));
+    }
+
+    [Theory]
+    [InlineData(JobState.Failed, InstanceState.CrashLoop)]
+    [InlineData(JobState.Failed, InstanceState.Starting)]
+    [InlineData(JobState.Done, InstanceState.Stopped)]
+    public void The_source_of_a_move_stays_until_the_instance_has_been_healthy_on_the_target(JobState job, InstanceState status)
+    {
+        Folders.Make(Order);
+        var state = Unreported(MovedOrder with { Node = Other }, job);
+        state = state with { Jobs = state.Jobs.SetItem(Number, state.Jobs[Number].With(MoveJob.Keep, "0")) };
+
+        foreach (var days in new[] { 0, 1, 2, 90 })
+        {
+            Tidy(With(state, status), Now.AddDays(days));
+            Assert.True(Assert.Single(Catalog.Scan()).AwaitsHealth);
+        }
+
+        Tidy(With(state, InstanceState.Healthy), Now.AddDays(90));
+        Tidy(With(state, InstanceState.Stopped), Now.AddDays(92));
+        Assert.Empty(Catalog.Scan());
+    }
+
+    [Fact]
+    public void A_successful_move_with_no_retention_deletes_its_source_at_once()
+    {
+        Folders.Make(Order);
+        var state = State(MovedOrder with { Node = Other }, JobState.Done);
+        state = state with { Jobs = state.Jobs.SetItem(Number, state.Jobs[Number].With(MoveJob.Keep, "0")) };
+
+        Tidy(state, Now);
+        Tidy(state, Now.AddSeconds(2));
+        Assert.Empty(Catalog.Scan());
+    }
+
+    [Fact]
+    public void A_retired_home_stays_when_its_instance_was_scaled_away_and_the_node_with_the_newer_home_is_dead()
+    {
+        Folders.Make(Order);
+        var holder = Nodes.Find(new NodeId("id2"))!;
+        var state = State(MovedOrder with { Node = holder.Id }, JobState.Done);
+        Tidy(state, Now);
+        var left = state.Running.LeftHomes.Add(Make.Core0, new LeftHome(Make.Core0, holder.Id, new(40), Number));
+        state = state with { Running = state.Running with { Assignments = AssignmentTable.Empty, LeftHomes = left } };
+
+        Tidy(state with { Nodes = Nodes.Put(holder with { State = NodeState.Dead }) }, Now.AddDays(2));
+        Assert.Single(Catalog.Scan());
+    }
+
+    [Fact]
+    public void A_standby_outlives_an_empty_home_on_its_own_node_by_a_day()
+    {
+        Folders.Make(Order);
+        var standby = new StandbyFolder(Paths.Standby(Make.Core0));
+        standby.Make();
+        HomeMarker.Write(Directory.CreateDirectory(standby.TreeOf("a")).FullName, "cluster-1", Order, Now.AddDays(-9));
+        standby.Note(new WholeTree("a", 1, 0));
+        var state = State(Order with { HomeMade = true }, JobState.Done);
+
+        Tidy(state, Now);
+        Tidy(state, Now.AddHours(23));
+        Assert.True(Directory.Exists(standby.Path));
+        Tidy(state, Now.AddHours(25));
+        Assert.False(Directory.Exists(standby.Path));
+    }
+
+    [Fact]
+    public void A_home_without_a_marker_that_a_restore_replaced_expires_after_a_day()
+    {
+        Directory.CreateDirectory(Home);
+        Directory.CreateDirectory(Paths.Arriving(Make.Core0, Number));
+        new RestoredHomes(Paths, "cluster-1").Put(Order, Number, Now);
+
+        Tidy(State(Order, JobState.Done), Now.AddHours(23));
+        Assert.True(Directory.Exists(Paths.Departed(Make.Core0, Number)));
+        Tidy(State(Order, JobState.Done), Now.AddHours(25));
+        Assert.Equal([Home], Directory.GetFileSystemEntries(Path.GetDirectoryName(Home)!));
     }
 
     [Fact]
@@ -189,7 +265,6 @@ public sealed class FormerHomesTests : IDisposable
         Assert.Empty(Tidy(State(held, JobState.Done), Now.AddHours(25)));
         Assert.Contains("until 2026-01-03 14:00", Assert.Single(Tidy(state, Now.AddHours(26))), StringComparison.Ordinal);
         Assert.Empty(Tidy(state with { Nodes = Nodes.Put(home with { State = NodeState.Dead }) }, Now.AddHours(51)));
-        Assert.Equal((false, true), (IsDue(74), IsDue(76)));
         Assert.Empty(Tidy(state, Now.AddHours(74)));
         Assert.True(Directory.Exists(Paths.Standby(Make.Core0)));
         Assert.Single(Tidy(state, Now.AddHours(76)));
@@ -214,7 +289,8 @@ public sealed class FormerHomesTests : IDisposable
         ClusterState During(UpdateStage stage) => state with { Running = state.Running with { Components = state.Running.Components.SetItem("core", component with { Update = component.Update with { Stage = stage } }) } };
 
         Assert.Empty(Tidy(During(UpdateStage.Rolling), Now));
-        Assert.Contains("it runs here now", Assert.Single(Tidy(During(UpdateStage.None), Now)), StringComparison.Ordinal);
+        Assert.Single(Tidy(During(UpdateStage.None), Now));
+        Assert.False(Directory.Exists(standby.Path));
     }
 
     /// <summary>After a holiday with all machines off, or with a wrong time server, what the instance has now may be lost, too.</summary>
@@ -224,14 +300,13 @@ public sealed class FormerHomesTests : IDisposable
         Folders.Make(Order);
         var state = State(MovedOrder with { Node = Other }, JobState.Done);
         Assert.Single(Tidy(state, Now));
-        var former = new FormerHomes(Paths, Order.Node) { Since = Now.AddDays(14) };
+        var former = new CopyRetention(Catalog) { RunningSince = Now.AddDays(14) };
 
-        Assert.Empty(former.Tidy(state, Now.AddDays(14)));
-        Assert.Empty(former.Tidy(state, Now.AddDays(15).AddHours(-1)));
-        Assert.Single(former.Tidy(state, Now.AddDays(15).AddHours(1)));
+        Assert.Empty(former.Run(state, Now.AddDays(14)));
+        Assert.Empty(former.Run(state, Now.AddDays(15).AddHours(-1)));
+        Assert.Single(former.Run(state, Now.AddDays(15).AddHours(1)));
     }
 
-    /// <summary>What has no end was put aside for people.</summary>
     [Fact]
     public void Data_that_was_given_up_for_other_data_is_deleted_when_its_time_is_over()
     {
@@ -242,22 +317,33 @@ public sealed class FormerHomesTests : IDisposable
             (marker with { KeptUntil = until }).Write(Directory.CreateDirectory($"{Home}.{name}").FullName);
         }
 
-        Assert.Empty(Tidy(State(Order, JobState.Done), Now.AddHours(23)));
+        Assert.Contains("0.former-2 until 2026-02-01", Assert.Single(Tidy(State(Order, JobState.Done), Now.AddHours(23))), StringComparison.Ordinal);
         Assert.Contains("0.former-1,", Assert.Single(Tidy(State(Order, JobState.Done), Now.AddHours(25))), StringComparison.Ordinal);
         Assert.Equal((false, true), (Directory.Exists($"{Home}.former-1"), Directory.Exists($"{Home}.former-2")));
     }
 
     public void Dispose() => _folder.Dispose();
 
-    private bool IsDue(int hours) => new FormerHomes(Paths, Order.Node).HasDue(Now.AddHours(hours));
+    private CopyCatalog Catalog => new(Paths, "cluster-1", Order.Node);
 
-    private List<string> Tidy(ClusterState state, DateTimeOffset now) => [.. new FormerHomes(Paths, Order.Node).Tidy(state, now)];
+    /// <summary>Runs twice, as a node does within seconds: one pass makes one change to each copy.</summary>
+    private List<string> Tidy(ClusterState state, DateTimeOffset now) =>
+        [.. new CopyRetention(Catalog).Run(state, now), .. new CopyRetention(Catalog).Run(state, now)];
+
+    private static ClusterState With(ClusterState state, InstanceState status)
+    {
+        var held = state.Running.Assignments.All.Single();
+        var reported = new InstanceStatus(held.Instance, held.Node, held.Generation, held.RunVersion, held.Restart, status, "", 0, held.Changed);
+        return state with { Running = state.Running with { Statuses = state.Running.Statuses.SetItem(held.Instance, reported) } };
+    }
 
     private static NodeTable Nodes { get; } = Commands.MakeRunning.Cluster().State.Nodes is var nodes
         ? nodes.Put(nodes.Find(new NodeId("id2"))! with { Id = Order.Node, Name = "here" })
         : NodeTable.Empty;
 
-    private static ClusterState State(Assignment held, JobState job) => ClusterState.Empty with
+    private static ClusterState State(Assignment held, JobState job) => With(Unreported(held, job), InstanceState.Healthy);
+
+    private static ClusterState Unreported(Assignment held, JobState job) => ClusterState.Empty with
     {
         Nodes = Nodes,
         Jobs = ClusterState.Empty.Jobs.Add(Number, MoveJob.Of(Make.Core0, null, ("from", "here")) with { Id = Number, State = job }),

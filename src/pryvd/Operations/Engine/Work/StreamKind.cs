@@ -13,7 +13,7 @@ internal sealed record StreamKind(string Name, Func<StreamAsk, CancellationToken
     /// <summary>Whether it is only for an open job. Otherwise the number of the job is any that tells this stream from others.</summary>
     public bool IsForJobs { get; init; } = true;
 
-    public static readonly IReadOnlyList<StreamKind> All = [HomeStream.Kind, HomeStream.Files, HomeStream.Size, HomeStream.Digests, UserStreams.Export, UserStreams.Verify, UserStreams.Replica, UserStreams.Given, StoreStream.Kind, .. StandbyStream.All, .. KeptFetch.Streams];
+    public static readonly IReadOnlyList<StreamKind> All = [HomeStream.Kind, HomeStream.Files, HomeStream.Size, HomeStream.Digests, UserStreams.Export, UserStreams.Verify, UserStreams.Replica, UserStreams.Given, StoreStream.Kind, .. StandbyStream.All, .. KeptFetch.Streams, .. CopyFetch.Streams];
 }
 
 /// <summary>What a node asks for, as this node's own copy of the state knows it.</summary>

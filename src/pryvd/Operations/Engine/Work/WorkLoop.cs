@@ -6,6 +6,7 @@ using Pryvd.Agent.Data;
 using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
 using Pryvd.Model;
+using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations.Work;
@@ -25,8 +26,8 @@ internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, 
 
     private readonly LeftTakeOver _takeOver = new(parts);
     private readonly ReturnedProjects _returned = new(parts);
-    private readonly FormerHomes _former = new(parts.Self.Paths, parts.Self.Node);
-    private readonly PurgedHomes _purged = new(parts.Self.Paths, parts.Session.ClusterId);
+    private readonly CopyCatalog _catalog = CopyCatalog.Of(parts.Session);
+    private readonly CopyRetention _retention = new(CopyCatalog.Of(parts.Session));
     private readonly ConcurrentDictionary<string, string> _problems = new(StringComparer.Ordinal);
     private WorkRunner? _runner;
     private DateTimeOffset _tidiedAt;
@@ -98,7 +99,7 @@ internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, 
         var now = parts.Session.Time.Now;
         if (now - _tidiedAt > LongestPause)
         {
-            _former.Since = now;
+            _retention.RunningSince = now;
         }
 
         _tidiedAt = now;
@@ -110,17 +111,22 @@ internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, 
         }
 
         // On a machine that was off there may be the last copy of what was lost meanwhile, and only the state of now knows that.
-        if (_former.HasDue(now) && await parts.Session.ReadIndexAsync().WaitAsync(cancel).ConfigureAwait(false) is null)
+        var copies = _catalog.Scan();
+        var decisions = _retention.Plan(copies, State, now);
+        if (decisions.Any(decision => decision.Action == RetentionAction.Delete))
         {
-            return;
+            var isCurrent = await parts.Session.ReadIndexAsync().WaitAsync(cancel) is not null;
+            decisions = isCurrent
+                ? _retention.Plan(copies, State, now)
+                : [.. decisions.Where(decision => decision.Action != RetentionAction.Delete || decision.Copy.Role == CopyRole.Trash)];
         }
 
-        foreach (var said in _former.Tidy(State, now).Concat(_purged.Tidy(State)))
+        foreach (var said in _retention.Apply(decisions))
         {
             Log.LogInformation("{Message}", said);
         }
 
-        parts.LeftData.All = _former.Left();
+        parts.LeftData.All = CopyRetention.LeftBehind(decisions.Count == 0 ? copies : _catalog.Scan());
         UserBackups.Tidy(parts.Self.Paths, State);
         DeleteOutputBefore(parts.Self.Paths.Logs, State.Jobs.Keys.FirstOrDefault());
     }

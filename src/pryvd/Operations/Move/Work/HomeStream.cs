@@ -46,7 +46,7 @@ internal static class HomeStream
         var self = ask.Parts.Self;
         var instance = MoveJob.Moved(ask.State, ask.Job, self.Node, ask.Caller) ?? throw Errors.Conflict($"Job {ask.Job.Id} moves nothing from node {self.Name} to node {ask.Caller}.");
         var home = self.Paths.Home(instance);
-        return MountedHome.Problem(home) is { } mounted ? throw Errors.Conflict($"{instance} stays on node {self.Name}: {mounted}.")
+        return MountedHome.SourceProblem(home) is { } mounted ? throw Errors.Conflict($"{instance} stays on node {self.Name}: {mounted}.")
             : ask.State.Running.Assignments.Find(instance) is not { } held ? throw Errors.Conflict($"{instance} is not there any more.")
             : HomeFolders.Problem(held, home) is { } lost ? throw Errors.Conflict($"The data of {instance} is not on node {self.Name}: {lost}")
             : new OfferedHome(home, $"{self.Paths.Data}/rsync-home.conf");

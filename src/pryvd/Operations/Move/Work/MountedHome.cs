@@ -2,11 +2,16 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Homes that are a mounted disk. They cannot be renamed, so neither a move nor a restore could put them aside.</summary>
+/// <summary>Finds the mounts that would make a job fail, so that the job is refused before the instance stops.</summary>
 internal static class MountedHome
 {
-    /// <returns>For people; null for a plain folder, or none.</returns>
-    public static string? Problem(string home) => FileFacts.OfPath(home) is { IsMountPoint: true }
-        ? $"{home} is a disk that is mounted there, and only a plain folder can be put aside for other data. Stop the component, unmount the disk, copy what it holds into {home}, and try again; a disk that is mounted below the home, or at the folder of all homes, is no problem"
-        : null;
+    /// <summary>Why other data cannot take the place of the home, or null. After a reboot the mount would hide that data.</summary>
+    public static string? Problem(string home) => MountTable.Read().FindIn(home) is { } point ? Message(home, point) : null;
+
+    /// <summary>Why the home cannot be moved away, or null. The content of mounts below the home is copied along.</summary>
+    public static string? SourceProblem(string home) => FileFacts.OfPath(home) is { IsMountPoint: true } ? Message(home, home) : null;
+
+    private static string Message(string home, string point) =>
+        $"a file system is mounted at {point}, so {home} cannot be put aside. Stop the component, unmount the disk, copy its "
+        + $"content into {point} if the instance needs it, and try again. A mount at the folder of all homes is not affected";
 }

@@ -24,7 +24,13 @@ internal sealed class RestoreWork(AgentParts parts, BackupPrograms programs)
         }
 
         var folder = parts.Self.Paths.Arriving(held.Instance, ask.Job.Id);
-        var said = words[^1] == RestoreJob.Kept ? await new KeptFetch(parts).RunAsync(ask.Job, held, folder, cancel).ConfigureAwait(false) : await programs.RunAsync(ask, _ => Task.FromResult<SaveOrder>(new("/", new BackupOrder { Action = BackupOrder.Fetch, Copy = words[^1], Target = folder })), cancel).ConfigureAwait(false);
+        var order = new SaveOrder("/", new BackupOrder { Action = BackupOrder.Fetch, Copy = words[^1], Target = folder });
+        var said = RestoreJob.SourceOf(ask.Job) switch
+        {
+            { } source => await new CopyFetch(parts).RunAsync(ask.Job, source, held.Instance, folder, cancel),
+            _ when words[^1] == RestoreJob.Kept => await new KeptFetch(parts).RunAsync(ask.Job, held, folder, cancel),
+            _ => await programs.RunAsync(ask, _ => Task.FromResult(order), cancel),
+        };
         var problem = await CheckAsync(held, folder, cancel).ConfigureAwait(false)
             ?? (ask.Job.Kind != RestoreJob.Verification.Name && _former.Check(held, HomeMarker.Read(folder)).Problem is { Length: > 0 } people ? $"{people}. Take a newer backup, or get its files with --to FOLDER" : "");
         return problem.Length > 0 ? throw new WorkException($"{said}; {problem}") : said;

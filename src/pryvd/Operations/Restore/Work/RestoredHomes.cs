@@ -2,6 +2,7 @@ using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 
 namespace Pryvd.Operations.Work;
 
@@ -31,12 +32,13 @@ internal sealed class RestoredHomes(AgentPaths paths, string clusterId)
         DurableFile.FlushAll(restored);
         if (Directory.Exists(home))
         {
-            (HomeMarker.Read(home) is { } marker ? marker with { KeptUntil = now + FormerHomes.KeptFor } : null)?.Write(home);
-            Directory.Move(home, former);
+            // Only a current home has the data of this moment. Older data is dated by its files.
+            var nowMs = now.ToUnixTimeMilliseconds();
+            var timeMs = HomeMarker.TryRead(home)?.IsHomeOf(held) == true ? nowMs : 0;
+            CopyStore.Retire(home, former, new RetentionTerms(CopyReason.Replaced, nowMs + CopyPolicy.DefaultRetentionMs, timeMs));
         }
 
-        Directory.Move(restored, home);
-        DurableFile.Flush(Path.GetDirectoryName(home)!);
+        CopyStore.Rename(restored, home);
     }
 
     /// <summary>A copy that follows begins anew. What it had is kept as after <see cref="Put"/>.</summary>
@@ -63,16 +65,17 @@ internal sealed class RestoredHomes(AgentPaths paths, string clusterId)
         {
             if (Directory.Exists(home))
             {
-                (HomeMarker.Read(home) is { } tried ? tried with { KeptUntil = now + FormerHomes.KeptFor } : null)?.Write(home);
-                Directory.Move(home, restored);
+                var until = now.AddMilliseconds(CopyPolicy.DefaultRetentionMs);
+                (HomeMarker.Read(home) is { } tried ? tried with { KeptUntil = until } : null)?.Write(home);
+                CopyStore.Rename(home, restored);
             }
 
-            Directory.Move(former, home);
-            (HomeMarker.Read(home) is { } marker ? marker with { KeptUntil = null, IsReturned = true } : null)?.Write(home);
+            CopyStore.Rename(former, home);
+            (HomeMarker.TryRead(home) is { } marker ? marker with { KeptUntil = null, IsReturned = true } : null)?.Write(home);
             DurableFile.Flush(Path.GetDirectoryName(home)!);
         }
 
-        return HomeMarker.TryRead(restored)?.KeptUntil is null ? null : HomeFolders.PutAside(restored, home);
+        return HomeMarker.TryRead(restored)?.KeptUntil is null ? null : CopyStore.PutAside(restored, home);
     }
 
     private (string Home, string Restored, string Former) Folders(Assignment held, long job) =>

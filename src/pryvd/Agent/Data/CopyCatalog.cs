@@ -1,0 +1,208 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Pryvd.Agent.Core;
+using Pryvd.Hosting;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
+using Pryvd.Sessions;
+
+namespace Pryvd.Agent.Data;
+
+/// <summary>Turns the folders below <c>homes</c> into records. Each folder gets one, as an orphan if nothing else fits.</summary>
+internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, NodeId node)
+{
+    private const int IdBytes = 4;
+
+    public AgentPaths Paths => paths;
+
+    public static CopyCatalog Of(ClusterSession session) =>
+        new(new AgentPaths(Path.GetFullPath(session.Parts.Folder.Path)), session.ClusterId, new NodeId(session.NodeId));
+
+    /// <summary>Reads the role from the name of a folder alone.</summary>
+    /// <param name="folder">The path below <c>homes</c>.</param>
+    public static DataCopy Classify(NodeId node, string folder)
+    {
+        var orphan = new DataCopy { Node = node, Folder = folder, Role = CopyRole.Orphaned, Reason = CopyReason.UnknownName };
+        var name = FolderName().Match(folder);
+        if (InstanceId.TryParse(name.Groups["instance"].Value, out var instance))
+        {
+            orphan = orphan with { Instance = instance };
+        }
+
+        if (TrashName().IsMatch(folder))
+        {
+            return orphan with { Role = CopyRole.Trash, Reason = CopyReason.None, IsComplete = false };
+        }
+
+        if (orphan.Instance is null)
+        {
+            return orphan;
+        }
+
+        var copy = orphan with { Reason = CopyReason.None };
+        var hasNumber = long.TryParse(name.Groups["number"].Value, NumberStyles.None, CultureInfo.InvariantCulture, out var number);
+        return (name.Groups["suffix"].Value, hasNumber) switch
+        {
+            ("", false) => copy with { Role = CopyRole.Home },
+            (AgentPaths.StandbyMark, false) => copy with { Role = CopyRole.Standby },
+            (AgentPaths.ArrivingMark or AgentPaths.CopyingMark, true) => copy with { Role = CopyRole.Staging, Job = number },
+            (AgentPaths.DepartedMark, true) => copy with { Role = CopyRole.Retired, Reason = CopyReason.Moved, Job = number },
+            (AgentPaths.FormerMark, true) => copy with { Role = CopyRole.Retired, Reason = CopyReason.Replaced },
+            _ => orphan,
+        };
+    }
+
+    /// <summary>Lists all copies on this node, without their sizes.</summary>
+    /// <exception cref="IOException">The folder of all homes cannot be read.</exception>
+    public IReadOnlyList<DataCopy> Scan()
+    {
+        var folders = Subfolders(paths.Homes)
+            .Where(component => Path.GetFileName(component) != "lost+found")
+            .SelectMany(Subfolders)
+            .Select(folder => Path.GetRelativePath(paths.Homes, folder))
+            .Order(StringComparer.Ordinal)
+            .ToList();
+        if (folders.Count == 0)
+        {
+            return [];
+        }
+
+        var mounts = MountTable.Read();
+        return [.. folders.SelectMany(folder => Read(folder, mounts))];
+    }
+
+    /// <summary>Whether a new scan would still return this record.</summary>
+    public bool IsUnchanged(DataCopy copy) => Read(copy.Folder, MountTable.Read()).Contains(copy);
+
+    /// <summary>Adds the size, and the time of the last write where no point in time is recorded.</summary>
+    /// <param name="cancel">Ends the measurement. The record is then returned as it was.</param>
+    public async Task<DataCopy> MeasureAsync(DataCopy copy, long nowMs, CancellationToken cancel)
+    {
+        var folder = copy.Role == CopyRole.PreUpdate ? copy.DataFolder : copy.Folder;
+        if (await FolderUsage.MeasureAsync($"{paths.Homes}/{folder}", HomeMarker.FileName, cancel) is not { } usage)
+        {
+            return copy;
+        }
+
+        var timeMs = copy.TimeMs == 0 && copy.IsComplete ? Math.Min(usage.LastWriteMs, nowMs) : copy.TimeMs;
+        return copy with { Bytes = usage.Bytes, TimeMs = timeMs };
+    }
+
+    private static string[] Subfolders(string folder) => Directory.Exists(folder) ? Directory.GetDirectories(folder) : [];
+
+    private List<DataCopy> Read(string folder, MountTable mounts)
+    {
+        var path = $"{paths.Homes}/{folder}";
+        var copy = Classify(node, folder) with { Id = IdOf(folder, 0) };
+        try
+        {
+            // A move keeps a link to its staging copy beside the homes. The staging copy has a record of its own.
+            if (FileFacts.OfPath(path) is not { } facts || (!facts.IsFolder && CopyLinkName().IsMatch(folder)))
+            {
+                return [];
+            }
+
+            copy = copy with { Id = IdOf(folder, facts.Inode), MountPoint = mounts.FindIn(path) ?? "" };
+            return copy.Role switch
+            {
+                CopyRole.Home => [ReadHome(copy, path)],
+                CopyRole.Retired => [ReadRetired(copy, path, facts.Inode)],
+                CopyRole.Standby => ReadStandby(copy, new StandbyFolder(path)),
+                _ => [copy],
+            };
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or JsonException or FormatException)
+        {
+            return [copy with { Role = CopyRole.Orphaned, Reason = CopyReason.Unreadable }];
+        }
+    }
+
+    private DataCopy ReadHome(DataCopy copy, string path) => HomeMarker.Read(path) is { } marker
+        ? WithMarker(copy, marker) with { IsComplete = marker.FilledBy is null }
+        : copy with { Role = CopyRole.Orphaned, Reason = CopyReason.NoMarker };
+
+    private DataCopy ReadRetired(DataCopy copy, string path, ulong inode)
+    {
+        var marker = HomeMarker.TryRead(path);
+        var record = RetentionRecord.Read(path, inode);
+        var retired = copy with
+        {
+            Reason = marker is { IsLeft: true } ? CopyReason.LeftBehind : record?.Reason ?? copy.Reason,
+            ExpiresMs = marker is null ? record?.ExpiresMs : marker.KeptUntil?.ToUnixTimeMilliseconds(),
+            TimeMs = record?.TimeMs ?? 0,
+            AwaitsHealth = record?.AwaitsHealth ?? false,
+        };
+        return WithMarker(retired, marker);
+    }
+
+    private List<DataCopy> ReadStandby(DataCopy copy, StandbyFolder folder)
+    {
+        var whole = folder.Whole;
+        var expiresMs = folder.KeptUntil?.ToUnixTimeMilliseconds();
+        var standby = copy with
+        {
+            Tree = whole?.Tree ?? "",
+            IsComplete = whole is not null,
+            TimeMs = whole?.MomentMs ?? 0,
+            Job = whole?.Job ?? 0,
+            ExpiresMs = expiresMs,
+            Reason = expiresMs is null ? CopyReason.None : CopyReason.FormerStandby,
+        };
+        var trees = whole is null ? Subfolders(folder.Path) : [folder.TreeOf(whole.Tree)];
+        List<DataCopy> copies = [WithMarker(standby, trees.Select(HomeMarker.TryRead).FirstOrDefault(marker => marker is not null))];
+        if (folder.Kept is { } kept)
+        {
+            var preUpdate = copy with
+            {
+                Id = IdOf(copy.Id, (ulong)kept.MomentMs),
+                Role = CopyRole.PreUpdate,
+                Tree = kept.Tree,
+                TimeMs = kept.MomentMs,
+                ExpiresMs = kept.MomentMs + CopyPolicy.DefaultRetentionMs,
+            };
+            copies.Add(WithMarker(preUpdate, HomeMarker.TryRead(folder.TreeOf(kept.Tree))));
+        }
+
+        return copies;
+    }
+
+    private DataCopy WithMarker(DataCopy copy, HomeMarker? marker)
+    {
+        if (marker is null)
+        {
+            return copy;
+        }
+
+        if (marker.ClusterId != clusterId || !InstanceId.TryParse(marker.Instance, out var owner) || owner.First != copy.Instance?.First)
+        {
+            return copy with { Role = CopyRole.Orphaned, Reason = CopyReason.Foreign, ExpiresMs = null };
+        }
+
+        return copy with
+        {
+            HasMarker = true,
+            HomeJob = marker.Job,
+            Generation = marker.Generation,
+            Lineage = marker.Line.ToUnixTimeMilliseconds(),
+        };
+    }
+
+    private string IdOf(string name, ulong identity)
+    {
+        var text = string.Create(CultureInfo.InvariantCulture, $"{node.Value} {name} {identity}");
+        return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, IdBytes));
+    }
+
+    [GeneratedRegex(@"^(?<instance>[^/]+/[0-9]+(\.[0-9]+)?)(?<suffix>[^0-9].*?)?(?<number>[0-9]+)?\z")]
+    private static partial Regex FolderName();
+
+    [GeneratedRegex(@"/.+\.purged-[0-9]+\z")]
+    private static partial Regex TrashName();
+
+    [GeneratedRegex(@"\.copy-[0-9]+\z")]
+    private static partial Regex CopyLinkName();
+}

@@ -1,0 +1,144 @@
+using System.Globalization;
+using Pryvd.Model;
+using Pryvd.Model.Copies;
+
+namespace Pryvd.Agent.Data;
+
+/// <summary>Carries out the decisions of <see cref="CopyPolicy.PlanRetention"/> on the folders of this node.</summary>
+internal sealed class CopyRetention(CopyCatalog catalog)
+{
+    /// <summary>The folders whose failure has been reported, so that it is reported once.</summary>
+    private HashSet<string> _failed = new(StringComparer.Ordinal);
+
+    /// <summary>Since when this node has run without a leap of the cluster's time.</summary>
+    public DateTimeOffset RunningSince { get; set; } = DateTimeOffset.UnixEpoch;
+
+    /// <summary>The copies that may have an instance's last writes: each folder, and the day on which it expires.</summary>
+    public static IReadOnlyList<string> LeftBehind(IEnumerable<DataCopy> copies) =>
+    [
+        .. copies.Where(copy => copy is { Role: CopyRole.Retired, Reason: CopyReason.LeftBehind })
+            .Select(copy => copy.ExpiresMs is { } ms ? $"{copy.Folder} {Format(ms, "yyyy-MM-dd")}" : copy.Folder),
+    ];
+
+    public IReadOnlyList<RetentionDecision> Plan(IReadOnlyList<DataCopy> copies, ClusterState state, DateTimeOffset now) =>
+        CopyPolicy.PlanRetention(copies, state, now.ToUnixTimeMilliseconds(), RunningSince.ToUnixTimeMilliseconds());
+
+    /// <summary>Scans, plans and applies. The state must be current.</summary>
+    /// <returns>Messages for the log.</returns>
+    public IReadOnlyList<string> Run(ClusterState state, DateTimeOffset now) => Apply(Plan(catalog.Scan(), state, now));
+
+    /// <summary>Applies all decisions. A failure affects only its own folder.</summary>
+    /// <returns>Messages for the log.</returns>
+    public IReadOnlyList<string> Apply(IEnumerable<RetentionDecision> decisions)
+    {
+        var messages = new List<string>();
+        var failed = new HashSet<string>(StringComparer.Ordinal);
+
+        // Deletions can take long, so they come last.
+        foreach (var decision in decisions.OrderBy(decision => decision.Action == RetentionAction.Delete))
+        {
+            try
+            {
+                if (ApplyOne(decision) is { } message)
+                {
+                    messages.Add(message);
+                }
+            }
+            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+            {
+                failed.Add(decision.Copy.Folder);
+                if (!_failed.Contains(decision.Copy.Folder))
+                {
+                    messages.Add($"Cannot clean up {PathOf(decision.Copy)}: {failure.Message}");
+                }
+            }
+        }
+
+        _failed = failed;
+        return messages;
+    }
+
+    /// <summary>Deletes a copy, unless its folder has changed since the scan.</summary>
+    /// <returns>Whether the copy was deleted.</returns>
+    /// <exception cref="IOException">The deletion failed.</exception>
+    public bool Delete(DataCopy copy)
+    {
+        string? trash;
+        lock (CopyStore.RenameLock)
+        {
+            if (!catalog.IsUnchanged(copy))
+            {
+                return false;
+            }
+
+            trash = CopyStore.Discard(catalog.Paths, copy);
+        }
+
+        if (trash is not null)
+        {
+            CopyStore.Delete(trash);
+        }
+
+        return true;
+    }
+
+    private string? ApplyOne(RetentionDecision decision)
+    {
+        var (copy, action, next) = decision;
+        if (action == RetentionAction.Blocked)
+        {
+            throw new IOException($"a file system is mounted at {copy.MountPoint}. The folder stays until you unmount it.");
+        }
+
+        if (action == RetentionAction.Delete)
+        {
+            return Delete(copy) ? $"Deleted {PathOf(copy)}, which is no longer needed" : null;
+        }
+
+        lock (CopyStore.RenameLock)
+        {
+            if (!catalog.IsUnchanged(copy))
+            {
+                return null;
+            }
+
+            Store(decision);
+        }
+
+        if (next.Reason == copy.Reason || next.Reason == CopyReason.None)
+        {
+            return null;
+        }
+
+        var cause = next.Reason switch
+        {
+            CopyReason.Moved => $"{next.Instance} has moved to another node",
+            CopyReason.FormerStandby => $"This node no longer keeps the standby of {next.Instance}",
+            _ => $"{next.Instance} continued without data that is on this node",
+        };
+        var end = next.ExpiresMs is { } ms ? $"{Format(ms, "yyyy-MM-dd HH:mm")} UTC" : "you delete it";
+        return $"{cause}. The data stays in {PathOf(next)} until {end}";
+    }
+
+    private void Store(RetentionDecision decision)
+    {
+        var (copy, action, next) = decision;
+        if (action == RetentionAction.Retire)
+        {
+            CopyStore.Retire(PathOf(copy), PathOf(next), RetentionTerms.From(next));
+        }
+        else if (copy.Role == CopyRole.Standby)
+        {
+            new StandbyFolder(PathOf(copy)).Keep(next.ExpiresMs is { } ms ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : null);
+        }
+        else
+        {
+            CopyStore.SetTerms(PathOf(copy), RetentionTerms.From(next));
+        }
+    }
+
+    private string PathOf(DataCopy copy) => $"{catalog.Paths.Homes}/{copy.Folder}";
+
+    private static string Format(long ms, string format) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(ms).ToString(format, CultureInfo.InvariantCulture);
+}

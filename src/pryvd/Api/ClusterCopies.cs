@@ -1,0 +1,51 @@
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Model.Copies;
+using Pryvd.Sessions;
+using Node = Pryvd.Model.Node;
+
+namespace Pryvd.Api;
+
+/// <summary>Collects the catalogues of all nodes.</summary>
+internal static class ClusterCopies
+{
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(3);
+
+    /// <param name="component">Empty for all components.</param>
+    /// <param name="measure">Whether the nodes also measure sizes and the times of the last writes.</param>
+    public static async Task<CopyList> ListAsync(ClusterSession session, string component, bool measure, CancellationToken cancel)
+    {
+        var state = session.Store.Read().State;
+        var request = new ListCopiesRequest { Component = component, Measure = measure };
+        var lists = await Task.WhenAll(state.Nodes.Living.Select(node => ListNodeAsync(session, node, request, cancel)));
+
+        var nowMs = session.Time.NowMs;
+        var copies = lists.SelectMany(list => list.Copies)
+            .Select(copy => CopyPolicy.Describe(copy, state, nowMs))
+            .OrderByDescending(copy => copy.TimeMs);
+        var removed = state.Nodes.Gone.Select(node => new UnlistedNode(node.Id, node.Name, UnlistedReason.Removed));
+        return new CopyList([.. copies], [.. lists.SelectMany(list => list.Unlisted), .. removed]);
+    }
+
+    private static async Task<CopyList> ListNodeAsync(
+        ClusterSession session, Node node, ListCopiesRequest request, CancellationToken cancel)
+    {
+        try
+        {
+            if (node.Id.Value == session.NodeId)
+            {
+                return new CopyList(await LocalCopies.ListAsync(session, request.Component, request.Measure, cancel), []);
+            }
+
+            var timeout = request.Measure && !node.IsSilent ? CallTimeout + LocalCopies.MeasureTimeout : CallTimeout;
+            var reply = await session.Channels.Client(node.Id.Value, node.Address)
+                .ListCopiesAsync(request, deadline: DateTime.UtcNow + timeout, cancellationToken: cancel);
+            return new CopyList([.. reply.Copies.Select(info => CopyMessages.FromProto(info, node.Id))], []);
+        }
+        catch (RpcException failure) when (!cancel.IsCancellationRequested)
+        {
+            var reason = failure.StatusCode == StatusCode.Unimplemented ? UnlistedReason.OldVersion : UnlistedReason.NoAnswer;
+            return new CopyList([], [new UnlistedNode(node.Id, node.Name, reason)]);
+        }
+    }
+}

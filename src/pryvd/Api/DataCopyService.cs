@@ -1,0 +1,139 @@
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Commands;
+using Pryvd.Membership;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
+using Pryvd.Model.Jobs;
+using Pryvd.Operations;
+using Pryvd.Rpc;
+using Pryvd.Sessions;
+
+namespace Pryvd.Api;
+
+/// <summary>Lists, deletes and restores the copies of data on the nodes.</summary>
+internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes writes) : DataCopies.DataCopiesBase
+{
+    private const string RestoreMethod = "/pryv.v1.DataCopies/RestoreCopy";
+    private const string RestoreCause = "data restore";
+
+    private readonly Rehoming _rehoming = new(host, leader);
+
+    public void Register() =>
+        writes.Register<RestoreCopyRequest>(RestoreMethod, RestoreCause, request => request.RequestId, (request, envelope) =>
+        {
+            var state = host.RequireSession().Store.Read().State;
+            var target = RestoreTarget(state, Requested.Instance(request.Instance));
+            var source = new CopySource(new NodeId(request.NodeId), request.Id);
+            var job = RestoreJob.Of(Yielding.Others(state, target).Prepend(target.Instance), source.ToString(), isTest: false);
+            envelope.PutJob = JobRecords.Of(new JobChange(job, []));
+            envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
+        });
+
+    /// <summary>Needs no leader, because the list matters most when the cluster is damaged.</summary>
+    public override async Task<ListCopiesReply> ListCopies(ListCopiesRequest request, ServerCallContext context)
+    {
+        var session = host.RequireSession();
+        var list = await ClusterCopies.ListAsync(session, request.Component, request.Measure, context.CancellationToken);
+        var state = session.Store.Read().State;
+        var byInstance = list.Copies.ToLookup(copy => copy.Instance?.First);
+        var reply = new ListCopiesReply();
+        foreach (var copy in list.Copies)
+        {
+            var info = CopyMessages.ToProto(copy);
+            info.Node = session.NameOfNode(copy.Node.Value);
+            info.Deletion = CopyCodes.Format(CopyPolicy.CheckDelete(state, copy, byInstance[copy.Instance?.First]));
+            info.CanFailOver = CanFailOver(state, copy);
+            reply.Copies.Add(info);
+        }
+
+        reply.Unlisted.Add(list.Unlisted.Select(node => new UnlistedNodeInfo { Node = node.Name, Reason = CopyCodes.Format(node.Reason) }));
+        return reply;
+    }
+
+    public override async Task<DeleteCopyReply> DeleteCopy(DeleteCopyRequest request, ServerCallContext context)
+    {
+        var session = host.RequireSession();
+        var found = await FindAsync(session, request.Id, context);
+        var nodeName = session.NameOfNode(found.Node.Value);
+        AuditLog.SetSubject(context, $"copy {found.Id}: homes/{found.DataFolder} on {nodeName}");
+
+        var measured = await ClusterCopies.ListAsync(session, found.Component, measure: true, context.CancellationToken);
+        var copy = Single(measured, request.Id);
+        var state = session.Store.Read().State;
+        LocalCopies.RequireDeletable(copy, CopyPolicy.CheckDelete(state, copy, measured.Copies), request.AcceptLoss);
+        if (copy.Node.Value == session.NodeId)
+        {
+            await LocalCopies.DeleteAsync(session, copy.Id, context);
+            return new DeleteCopyReply();
+        }
+
+        var node = state.Nodes.Find(copy.Node) ?? throw LocalCopies.NotFound(request.Id);
+        return await session.Channels.Client(node.Id.Value, node.Address)
+            .DeleteCopyAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken);
+    }
+
+    public override async Task<WriteReply> RestoreCopy(RestoreCopyRequest request, ServerCallContext context)
+    {
+        var session = host.RequireSession();
+        var copy = await FindAsync(session, request.Id, context);
+        var state = session.Store.Read().State;
+        if (CopyPolicy.IsLive(state, copy))
+        {
+            throw Errors.Conflict($"Copy {copy.Id} is the live data of {copy.Instance} already.");
+        }
+
+        if (!CopyPolicy.IsGood(copy))
+        {
+            throw Errors.Conflict($"Copy {copy.Id} cannot be restored: it is incomplete, or has no marker of this instance.");
+        }
+
+        if (state.Nodes.Living.FirstOrDefault(node => node.CommandVersion < CommandVersions.Fifth) is { } old)
+        {
+            throw Errors.Conflict($"Restoring a copy needs pryvd 0.5 on all nodes. Upgrade node {old.Name} first.");
+        }
+
+        var instance = RestoreTarget(state, copy.Instance!.Value.First).Instance;
+        var cause = request.Cause.Length > 0 ? request.Cause : RestoreCause;
+        await _rehoming.EnsureAsync(instance, to: "", cause, mayLeave: false, context);
+        request.Instance = instance.First.ToString();
+        request.NodeId = copy.Node.Value;
+        return await writes.SendAsync<WriteReply>(request, $"instance/{instance} from copy {copy.Id}", context);
+    }
+
+    private static async Task<DataCopy> FindAsync(ClusterSession session, string id, ServerCallContext context)
+    {
+        InstanceNode.RequireOperator(session);
+        await Reads.ConfirmAsync(session, context);
+        return Single(await ClusterCopies.ListAsync(session, "", measure: false, context.CancellationToken), id);
+    }
+
+    private static DataCopy Single(CopyList list, string id) => list.Copies.Where(copy => copy.Id == id).ToList() switch
+    {
+        [] => throw LocalCopies.NotFound(id),
+        [var copy] => copy,
+        _ => throw Errors.Conflict($"Several copies have the id {id}, so nothing was changed."),
+    };
+
+    /// <summary>The assignment that takes the writes of the instance.</summary>
+    private static Assignment RestoreTarget(ClusterState state, InstanceId instance)
+    {
+        var target = BackupJob.HeldBy(state, instance)
+            ?? throw Errors.NotFound($"There is no instance {instance}. Apply or scale its component first.");
+        return target.Spec.KeepsData ? target : throw Errors.Invalid($"{instance} keeps no data: its component has 'home: anywhere'.");
+    }
+
+    private static bool CanFailOver(ClusterState state, DataCopy copy)
+    {
+        if (copy is not { Role: CopyRole.Standby, Instance: { } instance }
+            || state.Running.Assignments.Find(instance) is not { } assignment)
+        {
+            return false;
+        }
+
+        var isLost = state.Nodes.Find(assignment.Node) is not { IsGone: false, State: not NodeState.Dead }
+            || LostHome.Is(state, assignment);
+        return isLost && assignment.Standby == copy.Node;
+    }
+}

@@ -1,0 +1,47 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Runtime.Versioning;
+
+namespace Pryvd.Hosting;
+
+/// <summary>The disk space of a folder and the time of its last write, without other file systems that are mounted in it.</summary>
+/// <param name="LastWriteMs">The newest modification time of a file. 0 if there is no file.</param>
+[SupportedOSPlatform("linux")]
+internal sealed record FolderUsage(long Bytes, long LastWriteMs)
+{
+    private const int BytesPerBlock = 512;
+
+    /// <param name="ignoredName">Files of this name are not counted.</param>
+    /// <returns>Null if the folder does not exist or the measurement was cancelled.</returns>
+    public static async Task<FolderUsage?> MeasureAsync(string folder, string ignoredName, CancellationToken cancel)
+    {
+        if (cancel.IsCancellationRequested)
+        {
+            return null;
+        }
+
+        string[] arguments = ["-H", folder, "-xdev", "-ignore_readdir_race", "!", "-name", ignoredName, "-printf", @"%y %b %T@ %n %i\n"];
+        var start = new ProcessStartInfo("find", arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
+        using var find = Process.Start(start)!;
+        using var stop = cancel.Register(find.Kill);
+        find.BeginErrorReadLine();
+
+        FolderUsage? usage = null;
+        var linked = new HashSet<string>(StringComparer.Ordinal);
+        while (await find.StandardOutput.ReadLineAsync(CancellationToken.None) is { } line && !cancel.IsCancellationRequested)
+        {
+            // A file with several names counts once.
+            if (line.Split(' ') is not [var type, var blocks, var seconds, var links, var inode]
+                || (type == "f" && links != "1" && !linked.Add(inode)))
+            {
+                continue;
+            }
+
+            var bytes = long.Parse(blocks, CultureInfo.InvariantCulture) * BytesPerBlock;
+            var writtenMs = type == "f" ? (long)(double.Parse(seconds, CultureInfo.InvariantCulture) * 1000) : 0;
+            usage = new FolderUsage((usage?.Bytes ?? 0) + bytes, Math.Max(usage?.LastWriteMs ?? 0, writtenMs));
+        }
+
+        return cancel.IsCancellationRequested ? null : usage;
+    }
+}

@@ -1,0 +1,408 @@
+using System.Globalization;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
+
+namespace Pryvd.Model.Copies;
+
+/// <content>Decides which copies are retired or deleted, and when.</content>
+public static partial class CopyPolicy
+{
+    /// <summary>How long a retired copy is kept unless a job or a setting says otherwise.</summary>
+    public const long DefaultRetentionMs = LostHome.KeptMs;
+
+    /// <summary>Stands between the instance and the job in the name of a retired home.</summary>
+    public const string RetiredSuffix = ".moved-";
+
+    /// <summary>A copy that was needed a moment ago stays for at least this long.</summary>
+    private const long MinRemainingMs = DefaultRetentionMs / 2;
+
+    private const long MsPerHour = 3_600_000;
+
+    private const string MoveKind = "move";
+    private const string RehomeKind = "rehome";
+    private const string RestoreKind = "restore";
+
+    /// <summary>Returns a decision for each copy that must change. Deleting is safe only if the state is current.</summary>
+    /// <param name="copies">All copies of one node.</param>
+    /// <param name="runningSinceMs">
+    /// Since when the node has run without a leap of the clock. A copy that expired earlier gets another day, because the
+    /// outage may also have destroyed the current data.
+    /// </param>
+    public static IReadOnlyList<RetentionDecision> PlanRetention(
+        IReadOnlyList<DataCopy> copies, ClusterState state, long nowMs, long runningSinceMs = 0)
+    {
+        var byInstance = copies.ToLookup(copy => copy.Instance);
+        var decisions = new List<RetentionDecision>();
+        foreach (var copy in copies)
+        {
+            var home = byInstance[copy.Instance].FirstOrDefault(other => other.Role == CopyRole.Home);
+            var preUpdate = byInstance[copy.Instance].FirstOrDefault(other => other.Role == CopyRole.PreUpdate);
+            if (DecideRetention(copy, new RetentionContext(state, nowMs, runningSinceMs, home, preUpdate)) is not { } decision)
+            {
+                continue;
+            }
+
+            var isBlocked = copy.MountPoint.Length > 0 && decision.Action != RetentionAction.Update;
+            decisions.Add(isBlocked ? new RetentionDecision(copy, RetentionAction.Blocked, copy) : decision);
+        }
+
+        return decisions;
+    }
+
+    /// <summary>Whether a machine that was removed from the cluster deletes the copy after its waiting time.</summary>
+    /// <param name="elsewhere">The instances that are healthy on other nodes.</param>
+    public static bool IsSuperseded(DataCopy copy, IReadOnlyCollection<string> elsewhere) =>
+        copy.Role is not (CopyRole.Orphaned or CopyRole.PreUpdate) && elsewhere.Contains($"{copy.Instance}");
+
+    /// <summary>Whether data of this generation was created before its component was purged.</summary>
+    public static bool IsPurged(ClusterState state, string component, long generation) =>
+        generation < state.Running.EmptyFrom(component);
+
+    /// <summary>The job that gave a home of this node to another node, or null.</summary>
+    /// <param name="homeJob">The job that brought the home here. Job numbers only grow, so a stale state does no harm.</param>
+    public static long? GivenAwayBy(ClusterState state, NodeId self, InstanceId instance, long homeJob) =>
+        HomeLocation(state, instance) is var (node, last) && node != self && last > homeJob ? last : null;
+
+    /// <summary>Whether the copy that a job brought to this node will never become the home.</summary>
+    public static bool IsAbandoned(ClusterState state, NodeId self, InstanceId instance, long job) =>
+        IsJobOver(state, job) && HomeLocation(state, instance) != (self, job);
+
+    /// <summary>Whether a job has ended. A job that this state does not know yet has not.</summary>
+    public static bool IsJobOver(ClusterState state, long job) =>
+        !state.Jobs.IsEmpty && job <= state.Jobs.Keys.Last() && state.Jobs.GetValueOrDefault(job) is not { IsOpen: true };
+
+    /// <summary>Adds to a scanned record what only the cluster state knows.</summary>
+    public static DataCopy Describe(DataCopy copy, ClusterState state, long nowMs)
+    {
+        if (copy.Instance is not { } instance || copy.Role is not (CopyRole.Home or CopyRole.Standby))
+        {
+            return copy;
+        }
+
+        if (state.Running.Assignments.Find(instance) is null)
+        {
+            var endsMs = state.Running.Deleted.GetValueOrDefault(instance.Component)?.EndsMs;
+            return copy with { Reason = CopyReason.Unassigned, ExpiresMs = endsMs > 0 ? endsMs : null };
+        }
+
+        if (copy.Role == CopyRole.Standby)
+        {
+            return copy;
+        }
+
+        return IsLive(state, copy) ? copy with { TimeMs = nowMs } : copy with { Reason = CopyReason.LeftBehind };
+    }
+
+    /// <summary>Whether the copy is the data that an assigned instance runs on, or starts on next.</summary>
+    public static bool IsLive(ClusterState state, DataCopy copy)
+    {
+        if (AssignmentOfCopy(state, copy) is not { } assignment || assignment.Node != copy.Node)
+        {
+            return false;
+        }
+
+        return copy.Role switch
+        {
+            CopyRole.Home => copy.HomeJob >= assignment.HomeJob && copy.Generation >= assignment.HomeFrom,
+            CopyRole.Staging or CopyRole.Standby => copy.Job > 0 && copy.Job == assignment.HomeJob,
+            _ => false,
+        };
+    }
+
+    /// <summary>Whether the copy is complete and known to be data of its instance.</summary>
+    public static bool IsGood(DataCopy copy) =>
+        copy is { IsComplete: true, HasMarker: true, Role: not (CopyRole.Staging or CopyRole.Trash or CopyRole.Orphaned) };
+
+    /// <summary>Whether deleting the copy may leave its instance without data, or with older data only.</summary>
+    /// <param name="all">The copies on all nodes that answered.</param>
+    public static bool IsLastGood(ClusterState state, DataCopy copy, IEnumerable<DataCopy> all)
+    {
+        if (copy.Instance is not { } instance || !copy.IsComplete || copy.Role is CopyRole.Staging or CopyRole.Trash)
+        {
+            return false;
+        }
+
+        // A pre-update copy is deleted together with the standby that contains it.
+        var others = all.Where(other => other.Instance?.First == instance.First)
+            .Where(other => other.Node != copy.Node || other.Folder != copy.Folder || IsStandbyOf(copy, other));
+        return !others.Any(other => Replaces(state, other, copy));
+    }
+
+    /// <summary>Whether an operator may delete the copy.</summary>
+    /// <param name="all">The copies on all nodes that answered.</param>
+    public static DeleteVerdict CheckDelete(ClusterState state, DataCopy copy, IEnumerable<DataCopy> all)
+    {
+        var assignment = AssignmentOfCopy(state, copy);
+
+        // An instance keeps running in its folder if the marker is deleted or damaged meanwhile.
+        var runsHere = assignment?.Node == copy.Node && assignment.Wanted && copy.Folder == $"{assignment.Instance}"
+            && state.Running.StatusOf(assignment)?.State != InstanceState.DataLost;
+        if (runsHere || IsLive(state, copy))
+        {
+            return DeleteVerdict.Live;
+        }
+
+        if (IsInUse(state, copy, assignment))
+        {
+            return DeleteVerdict.InUse;
+        }
+
+        if (copy.MountPoint.Length > 0)
+        {
+            return DeleteVerdict.Mounted;
+        }
+
+        return IsLastGood(state, copy, all) ? DeleteVerdict.LastGoodCopy : DeleteVerdict.Allowed;
+    }
+
+    private static bool IsStandbyOf(DataCopy preUpdate, DataCopy other) =>
+        preUpdate.Role == CopyRole.PreUpdate && other.Role == CopyRole.Standby;
+
+    private static bool Replaces(ClusterState state, DataCopy other, DataCopy copy)
+    {
+        if (IsLive(state, other))
+        {
+            return other.IsComplete && !copy.AwaitsHealth && !IsFailing(state, AssignmentOfCopy(state, other)!);
+        }
+
+        return IsGood(other) && other.TimeMs >= copy.TimeMs;
+    }
+
+    private static bool IsInUse(ClusterState state, DataCopy copy, Assignment? assignment)
+    {
+        if (copy.Instance is not { } instance)
+        {
+            return false;
+        }
+
+        return OpenJobsOn(state, instance).Any() || copy.Role switch
+        {
+            CopyRole.Home => !copy.IsComplete,
+            CopyRole.Staging => !IsJobOver(state, copy.Job),
+            CopyRole.Standby => assignment?.Standby == copy.Node || (assignment?.Node == copy.Node && IsUpdating(state, instance)),
+            CopyRole.PreUpdate => IsUpdating(state, instance),
+            _ => false,
+        };
+    }
+
+    private static RetentionDecision? DecideRetention(DataCopy copy, RetentionContext context)
+    {
+        if (copy.Role == CopyRole.Trash || IsCopyPurged(context.State, copy))
+        {
+            return Deletion(copy);
+        }
+
+        return copy.Role switch
+        {
+            CopyRole.Home => DecideHome(copy, context),
+            CopyRole.Staging when IsAbandoned(context.State, copy.Node, copy.Instance!.Value, copy.Job) => Deletion(copy),
+            CopyRole.Retired => DecideRetired(copy, context),
+            CopyRole.Standby => DecideStandby(copy, context),
+            _ => null,
+        };
+    }
+
+    /// <summary>A staging copy is never purged: a backup that is being restored has the marker of its own time.</summary>
+    private static bool IsCopyPurged(ClusterState state, DataCopy copy)
+    {
+        if (copy.Role is not (CopyRole.Home or CopyRole.Standby or CopyRole.Retired))
+        {
+            return false;
+        }
+
+        if (copy.HasMarker)
+        {
+            return IsPurged(state, copy.Component, copy.Generation);
+        }
+
+        return !state.Running.Components.ContainsKey(copy.Component)
+            && state.Running.Deleted.GetValueOrDefault(copy.Component)?.LeftData == LeftData.Purged;
+    }
+
+    private static RetentionDecision? DecideHome(DataCopy home, RetentionContext context)
+    {
+        var state = context.State;
+        var instance = home.Instance!.Value;
+        if (GivenAwayBy(state, home.Node, instance, home.HomeJob) is not { } job)
+        {
+            return null;
+        }
+
+        var retired = home with
+        {
+            Role = CopyRole.Retired,
+            Folder = string.Create(CultureInfo.InvariantCulture, $"{instance}{RetiredSuffix}{job}"),
+            Job = job,
+            Reason = CopyReason.LeftBehind,
+            ExpiresMs = LeftBehindExpiry(context),
+        };
+        if (MoveThatCopied(state, home, job) is { } move)
+        {
+            var keep = state.Jobs.GetValueOrDefault(job)?[Job.Keep];
+            var keepMs = long.TryParse(keep, CultureInfo.InvariantCulture, out var asked) ? asked : DefaultRetentionMs;
+            retired = retired with
+            {
+                Reason = CopyReason.Moved,
+                ExpiresMs = context.NowMs + keepMs,
+                TimeMs = Math.Min(context.NowMs, move.ChangedMs),
+                AwaitsHealth = true,
+            };
+        }
+
+        return new RetentionDecision(home, RetentionAction.Retire, retired);
+    }
+
+    private static RetentionDecision? DecideRetired(DataCopy copy, RetentionContext context)
+    {
+        var state = context.State;
+        var instance = copy.Instance!.Value;
+        if (copy.Job > 0 && !IsJobOver(state, copy.Job))
+        {
+            return null;
+        }
+
+        if (copy.ExpiresMs is null)
+        {
+            return Change(copy, copy with { Reason = CopyReason.LeftBehind, ExpiresMs = LeftBehindExpiry(context) });
+        }
+
+        // The data that the job took along is lost, so an operator needs time to find this copy.
+        var isHomeRemoved = state.Nodes.Find(HomeLocation(state, instance).Node) is { IsGone: true };
+        if (copy.Job > 0 && copy.Reason != CopyReason.LeftBehind && (isHomeRemoved || WasRehomedAfter(state, instance, copy.Job)))
+        {
+            var leftBehind = copy with { Reason = CopyReason.LeftBehind, ExpiresMs = LeftBehindExpiry(context) };
+            return Change(copy, leftBehind);
+        }
+
+        if (copy.AwaitsHealth && HasRunWell(state, copy))
+        {
+            return Change(copy, copy with { AwaitsHealth = false });
+        }
+
+        return DecideExpiry(copy, context);
+    }
+
+    private static RetentionDecision? DecideStandby(DataCopy standby, RetentionContext context)
+    {
+        var assignment = AssignmentOfCopy(context.State, standby);
+        var isKept = assignment is null || assignment.Standby == standby.Node;
+        if (assignment?.Node == standby.Node)
+        {
+            var home = context.LocalHome;
+            var servesHere = home is not null && IsLive(context.State, home) && context.State.Running.IsServing(assignment);
+            isKept = !servesHere || MayRollBack(standby, context);
+
+            // A standby of another lineage has data that the home never had, so it expires like a retired home.
+            if (!isKept && (!IsGood(standby) || standby.Lineage == home!.Lineage))
+            {
+                return Deletion(standby);
+            }
+        }
+
+        if (isKept)
+        {
+            return Change(standby, standby with { Reason = CopyReason.None, ExpiresMs = null });
+        }
+
+        if (standby.ExpiresMs is null)
+        {
+            var expiresMs = context.NowMs + DefaultRetentionMs;
+            return Change(standby, standby with { Reason = CopyReason.FormerStandby, ExpiresMs = expiresMs });
+        }
+
+        return DecideExpiry(standby, context);
+    }
+
+    /// <summary>Extends the expiry while the copy may be needed, so that time is left when the instance continues.</summary>
+    private static RetentionDecision? DecideExpiry(DataCopy copy, RetentionContext context)
+    {
+        if (!MayBeNeeded(copy, context) && copy.ExpiresMs >= context.RunningSinceMs)
+        {
+            return copy.ExpiresMs < context.NowMs ? Deletion(copy) : null;
+        }
+
+        var isShort = copy.ExpiresMs < context.NowMs + MinRemainingMs;
+        return isShort ? Change(copy, copy with { ExpiresMs = context.NowMs + DefaultRetentionMs }) : null;
+    }
+
+    /// <summary>Whether the copy may be the last good one, because the home is lost, unreachable or does not work.</summary>
+    private static bool MayBeNeeded(DataCopy copy, RetentionContext context)
+    {
+        var state = context.State;
+        var instance = copy.Instance!.Value;
+        var holder = HomeLocation(state, instance).Node;
+        return copy.AwaitsHealth
+            || state.Nodes.Find(holder) is { IsSilent: true } or { IsGone: true }
+            || (holder == copy.Node && context.LocalHome is null)
+            || (AssignmentOfCopy(state, copy) is { } assignment && IsFailing(state, assignment))
+            || OpenJobsOn(state, instance).Any(job => job.Kind == RestoreKind);
+    }
+
+    private static bool IsFailing(ClusterState state, Assignment assignment) =>
+        state.Running.StatusOf(assignment)?.State is InstanceState.DataLost or InstanceState.CrashLoop;
+
+    /// <summary>Whether the instance works with the data that a move took from the copy.</summary>
+    private static bool HasRunWell(ClusterState state, DataCopy source)
+    {
+        if (AssignmentOfCopy(state, source) is not { } assignment || assignment.HomeJob < source.Job)
+        {
+            return false;
+        }
+
+        return state.Running.IsServing(assignment)
+            || RunOnce.IsDone(assignment, state.Running.StatusOf(assignment))
+            || assignment.Runs.Any(run => run.StartMs > source.TimeMs && run.Failure.Length == 0);
+    }
+
+    /// <summary>Whether a running or recent update may still need the pre-update copy in the standby.</summary>
+    private static bool MayRollBack(DataCopy standby, RetentionContext context) => context.PreUpdate is { } preUpdate
+        && (IsUpdating(context.State, standby.Instance!.Value) || context.NowMs < preUpdate.ExpiresMs);
+
+    private static bool IsUpdating(ClusterState state, InstanceId instance) =>
+        state.Running.Components.GetValueOrDefault(instance.Component) is { Update.Stage: not UpdateStage.None };
+
+    /// <summary>The move that took this home's data to another node. Null if the instance continued without the data.</summary>
+    private static Job? MoveThatCopied(ClusterState state, DataCopy home, long lastJob) => JobsOn(state, home.Instance!.Value)
+        .Where(job => job.Kind == MoveKind && job.Id > home.HomeJob && state.Nodes.FindLiving(job[Job.From])?.Id == home.Node)
+        .Where(job => job.Id == lastJob || job.State == JobState.Done)
+        .FirstOrDefault(job => !WasRehomedAfter(state, home.Instance.Value, job.Id));
+
+    private static bool WasRehomedAfter(ClusterState state, InstanceId instance, long job) =>
+        JobsOn(state, instance).Any(later => later.Id > job && later is { Kind: RehomeKind, State: JobState.Done });
+
+    private static IEnumerable<Job> JobsOn(ClusterState state, InstanceId instance)
+    {
+        var subject = $"instance/{instance}";
+        return state.Jobs.Values.Where(job => job.Subjects.Contains(subject));
+    }
+
+    private static IEnumerable<Job> OpenJobsOn(ClusterState state, InstanceId instance) =>
+        JobsOn(state, instance).Where(job => job.IsOpen);
+
+    /// <summary>The node that has the home, and the job that brought it there. The node id is empty if there is none.</summary>
+    private static (NodeId Node, long Job) HomeLocation(ClusterState state, InstanceId instance)
+    {
+        if (state.Running.Assignments.Find(instance) is { } assignment)
+        {
+            return (assignment.Node, assignment.HomeJob);
+        }
+
+        return state.Running.LeftHomes.GetValueOrDefault(instance) is { } left ? (left.Node, left.Job) : (new NodeId(""), 0);
+    }
+
+    private static Assignment? AssignmentOfCopy(ClusterState state, DataCopy copy) =>
+        copy.Instance is { } instance ? state.Running.Assignments.Find(instance) : null;
+
+    private static long? LeftBehindExpiry(RetentionContext context) =>
+        context.State.Settings.LeftDataHours is > 0 and var hours ? context.NowMs + (hours * MsPerHour) : null;
+
+    private static RetentionDecision Deletion(DataCopy copy) => new(copy, RetentionAction.Delete, copy);
+
+    private static RetentionDecision? Change(DataCopy copy, DataCopy next) =>
+        next == copy ? null : new RetentionDecision(copy, RetentionAction.Update, next);
+
+    /// <param name="LocalHome">The home of the same instance on the same node.</param>
+    /// <param name="PreUpdate">The pre-update copy of the same instance on the same node.</param>
+    private sealed record RetentionContext(
+        ClusterState State, long NowMs, long RunningSinceMs, DataCopy? LocalHome, DataCopy? PreUpdate);
+}

@@ -1,0 +1,93 @@
+using Pryv.Internal.V1;
+using Pryvd.Agent.Data;
+using Pryvd.Agent.Runner;
+using Pryvd.Hosting;
+using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
+using Pryvd.Rpc;
+using Job = Pryvd.Model.Jobs.Job;
+using Node = Pryvd.Model.Node;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>Brings a copy from the catalogue of any node beside the home of an instance. The copy itself is not changed.</summary>
+internal sealed class CopyFetch(AgentParts parts)
+{
+    private const string StreamPrefix = "copy-";
+
+    private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromMinutes(2);
+
+    /// <summary>The streams that the node with the copy serves.</summary>
+    public static readonly IReadOnlyList<StreamKind> Streams =
+    [
+        new(StreamPrefix + HomeCopy.Module, (ask, cancel) =>
+            Task.Run(() => Offer(ask).Data(Rsync.Find(ask.Parts.Self.Name), isLive: false), cancel)),
+        new(StreamPrefix + HomeCopy.Size, (ask, cancel) => Task.Run(() => Offer(ask).Size(), cancel)),
+    ];
+
+    /// <param name="folder">Receives the data.</param>
+    /// <returns>Where the data came from, for the message of the job.</returns>
+    /// <exception cref="WorkException">The copy cannot be fetched.</exception>
+    public async Task<string> RunAsync(Job job, CopySource source, InstanceId instance, string folder, CancellationToken cancel)
+    {
+        await Task.Run(() => CopyStore.Delete(folder), cancel);
+        if (source.Node == parts.Self.Node)
+        {
+            var local = Find(parts, source, instance) ?? throw new WorkException($"copy {source.Id} no longer exists");
+            await LocalCopy.MakeAsync(parts.Driver, local, folder, cancel);
+            return $"from node {parts.Self.Name}";
+        }
+
+        if (parts.Session.Store.Read().State.Nodes.Find(source.Node) is not { IsGone: false } node)
+        {
+            throw new WorkException($"the node with copy {source.Id} was removed from the cluster");
+        }
+
+        await TransferAsync(job, node, StreamPrefix, instance, folder, cancel);
+        return $"from node {node.Name}";
+    }
+
+    /// <summary>Copies the folder that another node serves under a stream prefix. An interrupted transfer is resumed.</summary>
+    public async Task TransferAsync(Job job, Node from, string prefix, InstanceId instance, string folder, CancellationToken cancel)
+    {
+        var paths = parts.Self.Paths;
+        var source = new HomeSource(parts.Session, from, what => new StreamOpening { What = prefix + what, Job = job.Id });
+        using var progress = new CopyProgress(paths.LogsOf(Model.Jobs.JobWork.RunOf(job.Id)), TimeProvider.System);
+
+        // The instance's user owns each file as soon as it arrives, so the files go to a folder that only root can enter.
+        var staging = CopiedHome.Begin(paths, instance, job.Id);
+        if (!Directory.Exists(staging))
+        {
+            await CopyRoom.RequireAsync(new SourceWords(source, progress), paths.Homes, copies: 1, cancel);
+            DurableFile.CreateFolder(staging);
+        }
+
+        var pass = new CopyPass(parts.Driver, new HomeCopy(Rsync.Find(parts.Self.Name), staging), progress, source);
+        await pass.RunAsync(isLive: false, ReconnectTimeout, cancel);
+        CopyStore.Rename(staging, folder);
+        CopiedHome.Delete(paths, instance, job.Id);
+    }
+
+    private static OfferedHome Offer(StreamAsk ask)
+    {
+        var self = ask.Parts.Self;
+        if (RestoreJob.SourceOf(ask.Job) is not { } source
+            || source.Node != self.Node
+            || JobRules.InstanceOf(ask.Job.Subjects[0]) is not { } instance
+            || ask.State.Running.Assignments.Find(instance)?.Node != ask.Caller)
+        {
+            throw Errors.Conflict($"Job {ask.Job.Id} does not restore a copy from node {self.Name} to node {ask.Caller}.");
+        }
+
+        var folder = Find(ask.Parts, source, instance) ?? throw Errors.Conflict($"Node {self.Name} no longer has copy {source.Id}.");
+        return new OfferedHome(folder, $"{self.Paths.Data}/rsync-home.conf");
+    }
+
+    /// <summary>The absolute path of the data. Null unless the copy is a good copy of this instance.</summary>
+    private static string? Find(AgentParts parts, CopySource source, InstanceId instance)
+    {
+        var found = CopyCatalog.Of(parts.Session).Scan()
+            .FirstOrDefault(copy => copy.Id == source.Id && copy.Instance?.First == instance.First && CopyPolicy.IsGood(copy));
+        return found is null ? null : $"{parts.Self.Paths.Homes}/{found.DataFolder}";
+    }
+}
