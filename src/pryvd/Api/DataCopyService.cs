@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Pryv.V1;
+using Pryvd.Backup;
 using Pryvd.Commands;
 using Pryvd.Membership;
 using Pryvd.Model;
@@ -38,7 +39,7 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
         var list = await ClusterCopies.ListAsync(session, request.Component, request.Measure, context.CancellationToken);
         var state = session.Store.Read().State;
         var byInstance = list.Copies.ToLookup(copy => copy.Instance?.First);
-        var reply = new ListCopiesReply();
+        var reply = new ListCopiesReply { Backups = BackupPolicy(state) };
         foreach (var copy in list.Copies)
         {
             var info = CopyMessages.ToProto(copy);
@@ -100,6 +101,25 @@ internal sealed class DataCopyService(NodeHost host, LeaderCalls leader, Writes 
         request.Instance = instance.First.ToString();
         request.NodeId = copy.Node.Value;
         return await writes.SendAsync<WriteReply>(request, $"instance/{instance} from copy {copy.Id}", context);
+    }
+
+    private static BackupPolicyInfo? BackupPolicy(ClusterState state)
+    {
+        var settings = BackupSettings.Of(state.Vars);
+        if (settings.To.Length == 0 || state.Cluster is null)
+        {
+            return null;
+        }
+
+        var subjects = BackupSubjects.Create(BackupJob.Scheduled(state), BackupJob.Unscheduled(state));
+        return new BackupPolicyInfo
+        {
+            Cluster = Places.NameOf(state.Cluster),
+            Keep = settings.Keep,
+            Schedule = settings.Schedule,
+            Scheduled = { subjects.Scheduled },
+            Unscheduled = { subjects.Unscheduled },
+        };
     }
 
     private static async Task<DataCopy> FindAsync(ClusterSession session, string id, ServerCallContext context)

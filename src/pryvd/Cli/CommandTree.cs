@@ -35,6 +35,7 @@ internal static class CommandTree
         ("exec", ExecVerb.Create),
         ("event", Events),
         ("notify", Notifications),
+        ("data", Data),
         ("backup", Backups),
         ("snapshot", Snapshots),
         ("raft", Rafts),
@@ -106,6 +107,9 @@ internal static class CommandTree
 
     private static Verb Snapshots(Kit kit) => Noun(
         "snapshot", "Copies of the cluster's state", SnapshotSave.Create(kit), kit.HasDaemon ? SnapshotInspect.Create(kit) : Verb.Elsewhere("inspect"), kit.HasDaemon ? SnapshotRestore.Create(kit) : Verb.Elsewhere("restore"));
+
+    private static Verb Data(Kit kit) => Noun(
+        "data", "All copies of instances' data", DataList.Create(kit), DataRestore.Create(kit), DataDelete.Create(kit));
 
     private static Verb Backups(Kit kit) => Noun(
         "backup", "Copies of instances' data and of the cluster's state", BackupSetup.Create(kit), BackupCreate.Create(kit), BackupList.Create(kit), BackupVerify.Create(kit), BackupRestore.Create(kit), BackupForget.Create(kit));

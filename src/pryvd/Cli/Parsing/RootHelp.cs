@@ -11,7 +11,7 @@ internal static class RootHelp
         ("Look", ["status", "top", "ui", "node", "event", "job"]),
         ("What runs", ["component", "route", "traffic", "user", "logs", "exec"]),
         ("Set", ["var", "notify"]),
-        ("Keep and repair", ["backup", "snapshot", "raft"]),
+        ("Keep and repair", ["data", "backup", "snapshot", "raft"]),
         ("The daemon and this tool", ["context", "run", "guard", "check-config", "completion", "version"]),
     ];
 

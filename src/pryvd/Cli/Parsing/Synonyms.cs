@@ -85,6 +85,8 @@ internal static class Synonyms
         ("user|users create", "user add", null),
         ("user|users rm|delete", "user remove", null),
         ("users", "user list", "user"),
+        ("data ls", "data list", null),
+        ("data rm|remove", "data delete", null),
         ("backup|backups ls", "backup list", null),
         ("backups", "backup list", "backup"),
         ("snapshot|snapshots ls|list", "snapshots", null),

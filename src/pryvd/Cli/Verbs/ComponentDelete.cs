@@ -51,6 +51,10 @@ internal static class ComponentDelete
 
             VarSet.Note(call, reply.Notes);
             await (call.Value(detach) ? Task.CompletedTask : new EndWait(call, component).Gone());
+            if (isPurge)
+            {
+                await new CopyListing(call).NoteAfterPurgeAsync(component);
+            }
         });
     }
 }

@@ -1,0 +1,71 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Pryv.V1;
+using Pryvd.Cli.Calling;
+using Pryvd.Cli.Parsing;
+using Pryvd.Cli.Printing;
+using Pryvd.Model.Copies;
+
+namespace Pryvd.Cli.Verbs;
+
+internal static class DataDelete
+{
+    public static Verb Create(Kit kit)
+    {
+        var copy = new Argument<string>("COPY") { Description = "The id that 'pryvd data list' shows" };
+        var acceptLoss = new Option<bool>("--accept-loss") { Description = "With --yes: also delete the last good copy of an instance" };
+        var yes = Flags.Yes();
+        var verb = new Verb("delete", "Delete one copy of data for good", "pryvd data delete 3f9c02ab") { copy, acceptLoss, yes };
+        return verb.Does(kit, async call =>
+        {
+            var id = call.Value(copy);
+            var consent = new Consent(call.Value(yes), call.Value(acceptLoss) || !call.Value(yes));
+            var listing = new CopyListing(call);
+            var reply = await listing.OnNodesAsync("", measure: true);
+            var deleted = reply.Copies.FirstOrDefault(item => item.Id == id) is { } onNode
+                ? await DeleteOnNodeAsync(call, listing.Describe(onNode), onNode, consent)
+                : await DeleteBackupAsync(call, listing, reply, id, consent);
+            call.Output.Print(new JsonObject { ["deleted"] = id }, Visible.Of($"Deleted {deleted}."));
+        });
+    }
+
+    private static async Task<string> DeleteOnNodeAsync(Call call, string description, CopyInfo copy, Consent consent)
+    {
+        // The daemon refuses the other verdicts and gives the reason, so there is nothing to ask.
+        var verdict = CopyCodes.Parse(copy.Deletion, DeleteVerdict.Allowed);
+        var isLastGood = verdict == DeleteVerdict.LastGoodCopy;
+        var isAsked = isLastGood || verdict == DeleteVerdict.Allowed;
+        if (isAsked)
+        {
+            var warning = isLastGood ? $" It may be the last good copy of {copy.Instance} on any node." : "";
+            await Question.Confirm(call, consent.Yes, $"This deletes {description} for good.{warning}");
+        }
+
+        var request = new DeleteCopyRequest { Id = copy.Id, AcceptLoss = isLastGood && consent.AcceptsLoss };
+        await call.Once(options => call.Daemon.Data.DeleteCopyAsync(request, options), Call.DefaultLongTimeout);
+        return description;
+    }
+
+    private static async Task<string> DeleteBackupAsync(Call call, CopyListing listing, ListCopiesReply reply, string id, Consent consent)
+    {
+        var backups = await listing.BackupsAsync(reply);
+        var backup = listing.RequireBackup(reply, backups, id);
+        var hasNewerBackup = backups.Any(other => other.Subject == backup.Subject && other.Time > backup.Time && !other.IsIncomplete);
+        var hasLiveHome = reply.Copies.Any(copy => copy.Instance == backup.Subject && copy.HasMarker
+            && copy.Deletion == CopyCodes.Format(DeleteVerdict.Live));
+        var isLastGood = !backup.IsIncomplete && !hasNewerBackup && !hasLiveHome;
+        var warning = isLastGood ? $" It may be the last good copy of {backup.Subject}." : "";
+        if (isLastGood && !consent.AcceptsLoss)
+        {
+            throw new CliException(ExitCode.Conflict, $"Backup {id} was not deleted.{warning}", "add --accept-loss to delete it anyway");
+        }
+
+        await Question.Confirm(call, consent.Yes, $"This deletes {listing.Describe(backup)} for good.{warning}");
+        var repository = await listing.RepositoryAsync();
+        await repository.DeleteAsync([backup], line => Report.Note(call.Terminal, line), call.Stop);
+        return listing.Describe(backup);
+    }
+
+    /// <param name="AcceptsLoss">True with --accept-loss, and when the user is asked a question that contains the warning.</param>
+    private sealed record Consent(bool Yes, bool AcceptsLoss);
+}

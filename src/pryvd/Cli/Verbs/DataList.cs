@@ -1,0 +1,162 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Grpc.Core;
+using Pryv.V1;
+using Pryvd.Backup;
+using Pryvd.Cli.Calling;
+using Pryvd.Cli.Parsing;
+using Pryvd.Cli.Printing;
+using Pryvd.Model;
+using Pryvd.Model.Copies;
+
+namespace Pryvd.Cli.Verbs;
+
+internal static class DataList
+{
+    private const string BackupRole = "backup";
+
+    private static readonly string Live = CopyCodes.Format(DeleteVerdict.Live);
+    private static readonly string NoReason = CopyCodes.Format(CopyReason.None);
+
+    public static Verb Create(Kit kit)
+    {
+        var target = new Argument<string?>("TARGET")
+        {
+            Description = "A component (core) or an instance (core/0) [default: all]",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var verb = new Verb(
+            "list", "List every copy of data on the nodes and in backups, newest first", "pryvd data list", "pryvd data list core")
+        {
+            target,
+        };
+        return verb.Does(kit, call => RunAsync(call, call.Optional(target) ?? ""));
+    }
+
+    private static async Task RunAsync(Call call, string target)
+    {
+        var listing = new CopyListing(call);
+        var reply = await listing.OnNodesAsync(target.Split('/')[0], measure: true);
+        var (backups, backupError) = await ReadBackupsAsync(listing, reply);
+        var copies = reply.Copies.Concat(backups)
+            .Where(copy => IsOf(copy, target))
+            .OrderByDescending(copy => copy.TimeMs)
+            .ToList();
+
+        var table = new TextTable("COPY", "INSTANCE", "ROLE", "NODE", "TIME", "SIZE", "EXPIRES", "FOLDER", "NOTE");
+        foreach (var copy in copies)
+        {
+            table.Row(
+                copy.Id,
+                copy.Instance.Length > 0 ? copy.Instance : "-",
+                copy.Role,
+                copy.Node.Length > 0 ? copy.Node : "-",
+                copy.TimeMs > 0 ? call.Output.Time(copy.TimeMs) : "-",
+                copy.HasBytes ? Quantities.Show(copy.Bytes) : "-",
+                copy.HasExpiresMs ? call.Output.Time(copy.ExpiresMs) : "-",
+                FolderOf(copy) ?? "-",
+                string.Join(", ", Notes(copy)));
+        }
+
+        var json = new JsonObject
+        {
+            ["copies"] = JsonText.Array(copies, ToJson),
+            ["unlisted"] = JsonText.Array(reply.Unlisted, node => new JsonObject { ["node"] = node.Node, ["reason"] = node.Reason }),
+            ["backup_error"] = backupError,
+        };
+        call.Output.Print(json, table, "there are no such copies.");
+        listing.NoteUnlisted(reply);
+        if (backupError is not null)
+        {
+            Report.Note(call.Terminal, $"backups are not listed: {backupError}");
+        }
+    }
+
+    /// <summary>An unreachable repository must not hide the copies on the nodes.</summary>
+    private static async Task<(List<CopyInfo> Backups, string? Error)> ReadBackupsAsync(CopyListing listing, ListCopiesReply reply)
+    {
+        if (reply.Backups is null)
+        {
+            return ([], null);
+        }
+
+        try
+        {
+            var backups = await listing.BackupsAsync(reply);
+            var expiry = listing.ExpiryTimes(reply.Backups, backups);
+            return ([.. backups.Where(backup => CopyListing.InstanceOf(backup) is not null).Select(backup => ToCopy(backup, expiry))], null);
+        }
+        catch (Exception failure) when (failure is ResticException or CliException)
+        {
+            return ([], failure.Message);
+        }
+        catch (RpcException failure) when (failure.StatusCode != StatusCode.Cancelled)
+        {
+            return ([], failure.Status.Detail);
+        }
+    }
+
+    private static CopyInfo ToCopy(SavedCopy backup, IReadOnlyDictionary<string, DateTimeOffset> expiry)
+    {
+        var copy = new CopyInfo
+        {
+            Id = backup.ShortId,
+            Instance = backup.Subject,
+            Role = BackupRole,
+            Reason = NoReason,
+            TimeMs = backup.Time.ToUnixTimeMilliseconds(),
+            Complete = !backup.IsIncomplete,
+        };
+        if (backup.Size is { } bytes)
+        {
+            copy.Bytes = bytes;
+        }
+
+        if (expiry.TryGetValue(backup.Id, out var expires))
+        {
+            copy.ExpiresMs = expires.ToUnixTimeMilliseconds();
+        }
+
+        return copy;
+    }
+
+    private static bool IsOf(CopyInfo copy, string target) => target.Length == 0
+        || copy.Instance == target
+        || (target.Contains('/', StringComparison.Ordinal) && copy.Instance.StartsWith($"{target}.", StringComparison.Ordinal))
+        || copy.Instance.StartsWith($"{target}/", StringComparison.Ordinal)
+        || copy.Folder.StartsWith($"{target}/", StringComparison.Ordinal);
+
+    private static string? FolderOf(CopyInfo copy) => copy.Folder.Length == 0 ? null : $"homes/{copy.Folder}/{copy.Tree}".TrimEnd('/');
+
+    private static IEnumerable<string> Notes(CopyInfo copy)
+    {
+        (bool Applies, string Text)[] notes =
+        [
+            (copy.Deletion == Live, "live"),
+            (copy.Reason != NoReason, copy.Reason.Replace('_', ' ')),
+            (!copy.Complete, "incomplete"),
+            (copy.AwaitsHealth, "kept until the instance is healthy"),
+            (copy.Deletion == CopyCodes.Format(DeleteVerdict.LastGoodCopy) && copy.HasMarker, "last good copy on a node"),
+            (copy.MountPoint.Length > 0, $"mount at {copy.MountPoint}"),
+        ];
+        return notes.Where(note => note.Applies).Select(note => note.Text);
+    }
+
+    private static JsonObject ToJson(CopyInfo copy) => new()
+    {
+        ["id"] = copy.Id,
+        ["instance"] = JsonText.OrNull(copy.Instance),
+        ["role"] = copy.Role,
+        ["live"] = copy.Deletion == Live,
+        ["node"] = JsonText.OrNull(copy.Node),
+        ["folder"] = FolderOf(copy),
+        ["time"] = copy.TimeMs > 0 ? Times.Rfc3339(copy.TimeMs) : null,
+        ["bytes"] = copy.HasBytes ? copy.Bytes : null,
+        ["expires"] = copy.HasExpiresMs ? Times.Rfc3339(copy.ExpiresMs) : null,
+        ["reason"] = copy.Reason == NoReason ? null : copy.Reason,
+        ["lineage"] = copy.Lineage > 0 ? copy.Lineage : null,
+        ["complete"] = copy.Complete,
+        ["awaits_health"] = copy.AwaitsHealth,
+        ["mount_point"] = JsonText.OrNull(copy.MountPoint),
+    };
+}

@@ -1,0 +1,78 @@
+using System.CommandLine;
+using Pryv.V1;
+using Pryvd.Cli.Calling;
+using Pryvd.Cli.Parsing;
+using Pryvd.Cli.Printing;
+
+namespace Pryvd.Cli.Verbs;
+
+internal static class DataRestore
+{
+    public static Verb Create(Kit kit)
+    {
+        var copy = new Argument<string>("COPY") { Description = "The id that 'pryvd data list' shows" };
+        var machineOff = new Option<bool>("--machine-off")
+        {
+            Description = "For the standby of an instance whose node does not answer: that machine is switched off for certain",
+        };
+        var (cause, detach, yes) = (NodeOperation.Cause(), JobStart.Detach(), Flags.Yes());
+        var verb = new Verb(
+            "restore", "Replace the data of an instance with a copy. Its current data is kept for a day", "pryvd data restore 3f9c02ab")
+        {
+            copy, machineOff, cause, detach, yes,
+        };
+        return verb.Does(kit, async call =>
+        {
+            var id = call.Value(copy);
+            var options = new Options(call.Value(yes), call.Value(machineOff), call.Value(cause) ?? "", call.Value(detach));
+            var listing = new CopyListing(call);
+            var reply = await listing.OnNodesAsync("", measure: !options.Yes);
+            if (reply.Copies.FirstOrDefault(item => item.Id == id) is { } onNode)
+            {
+                return await RestoreFromNodeAsync(call, onNode, listing.Describe(onNode), options);
+            }
+
+            var backup = listing.RequireBackup(reply, await listing.BackupsAsync(reply), id);
+            await Question.Confirm(call, options.Yes, Warning(backup.Subject, listing.Describe(backup)));
+            return await BackupRestore.StartAsync(call, backup, onlyVerify: false, options.Cause, options.Detach);
+        });
+    }
+
+    private static async Task<int> RestoreFromNodeAsync(Call call, CopyInfo copy, string description, Options options)
+    {
+        if (copy.Instance.Length == 0 || !copy.Complete)
+        {
+            throw new CliException(ExitCode.Conflict, $"Copy {copy.Id} cannot be restored: it is incomplete, or belongs to no instance.");
+        }
+
+        var fence = copy.CanFailOver ? " The machine that had the instance must be off, or both may write." : "";
+        await Question.Confirm(call, options.Yes, Warning(copy.Instance, description) + fence);
+        if (copy.CanFailOver)
+        {
+            var failover = new MoveInstanceRequest
+            {
+                Instance = copy.Instance, FromStandby = true, MachineOff = options.MachineOff || !options.Yes, Cause = options.Cause,
+            };
+            var started = await call.Write(failover, callOptions => call.Daemon.Jobs.MoveInstanceAsync(failover, callOptions));
+            return await JobStart.FollowAsync(call, started, options.Detach, $"fails {copy.Instance} over to its standby");
+        }
+
+        // A restore job accepts only data with the instance's marker.
+        if (!copy.HasMarker && copy.Tree.Length == 0)
+        {
+            var adoption = new DecideDataRequest { Instance = copy.Instance, Adopt = $"homes/{copy.Folder}", Node = copy.Node };
+            var adopted = await ComponentForgetData.Decide(call, adoption);
+            call.Output.Print(ComponentForgetData.Shape(copy.Instance, adopted), Visible.Of($"{copy.Instance} now has {description}."));
+            return ExitCode.Done;
+        }
+
+        var request = new RestoreCopyRequest { Id = copy.Id, Cause = options.Cause };
+        var reply = await call.Write(request, callOptions => call.Daemon.Data.RestoreCopyAsync(request, callOptions));
+        return await JobStart.FollowAsync(call, reply, options.Detach, $"restores {copy.Instance}");
+    }
+
+    private static string Warning(string instance, string description) =>
+        $"The data of {instance} will be replaced with {description}. Later writes will be missing.";
+
+    private sealed record Options(bool Yes, bool MachineOff, string Cause, bool Detach);
+}
