@@ -91,13 +91,22 @@ public static class Daemon
         await join;
         if (exit == 0)
         {
-            await (MachineState.IsEnding() ? node.Agent.EndMachineAsync(systemd.Extend) : node.Agent.PrepareStopAsync());
+            await (MachineState.IsEnding() ? ShutDownMachineAsync(node.Agent, systemd) : node.Agent.PrepareStopAsync());
         }
 
         await HandOverAsync(host, log);
         await listeners.StopAsync();
         await host.DisposeAsync();
         return exit;
+    }
+
+    private static async Task ShutDownMachineAsync(NodeAgent agent, ServiceManager systemd)
+    {
+        await agent.EndMachineAsync(systemd.Extend);
+        if (agent.Parts is { } parts)
+        {
+            await LastRounds.RunAsync(parts, systemd.Extend);
+        }
     }
 
     /// <summary>Whether the loop that matters still turns and the disk still answers; systemd's watchdog asks.</summary>

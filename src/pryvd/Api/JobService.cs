@@ -25,7 +25,7 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
     {
         leader.Register<CancelJobRequest, WriteReply>(CancelMethod, (request, actor, cancel) => ChangeAsync(request.Id, actor, "job cancel", job => Cancelled(job, request.Now), cancel));
         Register(RollRequest.Start);
-        Register(MoveRequest.Start);
+        leader.Register<MoveInstanceRequest, WriteReply>(MoveRequest.Start.Method, StartMoveAsync);
         Register(SwitchoverRequest.Start);
         leader.Register<ApproveJobRequest, WriteReply>(ApproveMethod, (request, actor, cancel) => ChangeAsync(request.Id, actor, "job approve", Approved, cancel));
     }
@@ -69,6 +69,44 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
             envelope.Cause = request.Cause.Length > 0 ? request.Cause : envelope.Cause;
         });
 
+    /// <summary>Runs on the leader. A failover first ends the job that is in its way.</summary>
+    private async Task<WriteReply> StartMoveAsync(MoveInstanceRequest request, Actor actor, CancellationToken cancel)
+    {
+        var state = host.RequireSession().Store.Read().State;
+        var job = MoveRequest.Start.JobOf(state, request);
+        var assignment = state.Running.Assignments.Find(MoveJob.InstanceOf(job))!;
+        if (request.FromStandby && JobPreemption.BlockingJob(state, assignment) is { } blocking)
+        {
+            RequireFailoverPossible(state, assignment, request.MachineOff);
+            await ChangeAsync(blocking.Id, actor, "component failover", Preempt, cancel);
+        }
+
+        var envelope = RequestIds.Envelope(request.RequestId, actor, MoveRequest.Start.Cause);
+        envelope.PutJob = JobRecords.Of(new JobChange(job, []));
+        envelope.Cause = RequestIds.Signed(request.Cause.Length > 0 ? request.Cause : envelope.Cause, actor);
+        var reply = await writes.CommitAsync(envelope, cancel);
+        return new WriteReply { Index = reply.Index, Versions = { reply.Versions } };
+
+        Job Preempt(Job other) => other.IsOpen ? JobPreemption.Preempt(state, other, assignment) : other;
+    }
+
+    /// <summary>No job is ended for a failover that would be refused anyway.</summary>
+    private static void RequireFailoverPossible(ClusterState state, Model.Components.Assignment assignment, bool isMachineOff)
+    {
+        if (assignment.Standby is not { } standby || JobPreemption.IsNodeDown(state, standby))
+        {
+            throw Errors.Conflict($"{assignment.Instance} has no standby on a running node, so it cannot fail over.");
+        }
+
+        var mayStillRun = assignment is { Spec.Exclusive: true, IsLeased: false }
+            && state.Nodes.Find(assignment.Node) is { IsGone: false };
+        if (mayStillRun && !isMachineOff)
+        {
+            throw Errors.Conflict(
+                $"The machine of {assignment.Instance} may still be running it. Switch the machine off, then add --machine-off.");
+        }
+    }
+
     private Task<WriteReply> StartAsync<T>(StartRequest<T> start, T request, ServerCallContext context)
         where T : IMessage<T> => writes.SendAsync<WriteReply>(request, start.Subject(request), context);
 
@@ -97,9 +135,8 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
         }
     }
 
-    private static Job Cancelled(Job job, bool isNow) => RequireOpen(job) is { State: JobState.Cancelling } && (job.Work is null or { Stop: true } || !isNow)
-        ? job
-        : JobRules.Cancel(job, isNow) ?? throw Errors.Conflict($"Job {job.Id} is at its step {job.Step}, which cannot be taken back any more; it goes on to its end.");
+    private Job Cancelled(Job job, bool isNow) => JobRules.Cancel(host.RequireSession().Store.Read().State, RequireOpen(job), isNow)
+        ?? throw Errors.Conflict($"Job {job.Id} is at its step {job.Step}, which cannot be taken back any more; it goes on to its end.");
 
     private static Job Approved(Job job) => RequireOpen(job).State is JobState.Waiting or JobState.Halted
         ? JobRules.Approve(job)

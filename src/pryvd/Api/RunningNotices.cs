@@ -66,9 +66,16 @@ internal static class RunningNotices
 
         var hasStandby = hasHeir[false].ToLookup(held => LostHome.KeeperOf(state, held) is not null);
         var byItself = hasStandby[true].ToLookup(held => held.Spec.Home == HomePolicy.Standby);
-        if (byItself[true].Any())
+        var shutDown = byItself[true].ToLookup(held => CleanShutdown.StoppedAtMs(state, held) is not null);
+        if (shutDown[true].Any())
         {
-            yield return $"{node.Name} is dead; {Named([.. byItself[true]])} will go on elsewhere with a standby, once it has been silent for long enough. 'pryvd component failover INSTANCE' does it now.";
+            yield return $"{node.Name} was shut down; {Named([.. shutDown[true]])} will fail over only if the standby has the last "
+                + "writes. 'pryvd component explain INSTANCE' shows whether it has, and 'pryvd component failover INSTANCE' fails over now.";
+        }
+
+        if (shutDown[false].Any())
+        {
+            yield return $"{node.Name} is dead; {Named([.. shutDown[false]])} will go on elsewhere with a standby, once it has been silent for long enough. 'pryvd component failover INSTANCE' does it now.";
         }
 
         if (byItself[false].Any())

@@ -68,12 +68,28 @@ public sealed partial class Overseer
         _begunAt = _now;
         var yielding = Yielding.Due(_state, TimeMs).ToList();
         var moving = DrainMoves.Due(_state, TimeMs).Where(held => Destinations.Of(Input!, held, null).Node is not null).Select(DrainMoves.Of);
-        var failing = Failovers.Due(_state, node => _view.SilenceOf(node, _now), Input!.StandbyOf, TimeMs).Select(Failovers.Of);
+        var failing = Failovers.Due(_state, node => _view.SilenceOf(node, _now), Input!.StandbyOf, TimeMs).Where(ClearForFailover).Select(Failovers.Of);
         var returning = DataReturns.Due(_state, Input!.StandbyOf, TimeMs);
         foreach (var job in yielding.Concat(moving).Concat(failing).Concat(returning).ToList())
         {
             _steps.Add(Propose($"{job.Subjects[0].Split('/', 2)[^1]} {(job.Kind == RestoreJob.Kind.Name ? "gets its data from before the update" : "has to leave its node")}", envelope => envelope.PutJob = JobRecords.Of(new JobChange(job, []))), 0);
         }
+    }
+
+    /// <summary>Returns whether the failover can start now. If a job is in its way, ends that job first.</summary>
+    private bool ClearForFailover(Assignment assignment)
+    {
+        if (JobPreemption.BlockingJob(_state, assignment) is not { } blocking)
+        {
+            return true;
+        }
+
+        if (!_steps.ContainsValue(blocking.Id))
+        {
+            Take(blocking, new JobChange(JobPreemption.Preempt(_state, blocking, assignment), []));
+        }
+
+        return false;
     }
 
     private void Take(Job job, JobChange change)

@@ -173,6 +173,9 @@ internal static class Buckets
 
     private static string Awaited(PlanInput input, Assignment held) => (held.Standby, held.Spec.Home) switch
     {
+        ({ } keeper, HomePolicy.Standby) when CleanShutdown.LacksLastWrites(input.State, held, input.StandbyOf(held)) =>
+            $"the machine was shut down, and the standby on node {input.NameOf(keeper)} lacks the last writes. Start the machine, "
+            + $"or accept the loss with 'pryvd component failover {held.Instance}'",
         ({ } keeper, HomePolicy.Standby) => $"it goes on with its standby on node {input.NameOf(keeper)} when that has lasted for {JobText.Time(TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs))}",
         ({ } keeper, _) => $"its home policy is to wait until the node is back. 'pryvd component failover {held.Instance}' lets it go on with its standby on node {input.NameOf(keeper)}",
         _ => "its home policy is to wait until the node is back",

@@ -67,7 +67,12 @@ internal static class RollingUpdate
         if (gate.Free == 0)
         {
             running.ForEach(item => draft.Wait(item with { ByTime = gate.ByTime }, $"{item.Why}; {gate.Why}"));
-            trials.Where(trial => trial.Result != TrialResult.Passed && component.Update.Stage != UpdateStage.None).ToList().ForEach(trial => draft.Wait(trial.Item with { ByTime = trial.ByTime }, trial.Why));
+        }
+
+        // The leader plans again soon only while something waits. So trials are listed even if more instances could be updated.
+        trials.Where(trial => trial.Result != TrialResult.Passed && component.Update.Stage != UpdateStage.None).ToList().ForEach(trial => draft.Wait(trial.Item with { ByTime = trial.ByTime }, trial.Why));
+        if (gate.Free == 0)
+        {
             return;
         }
 

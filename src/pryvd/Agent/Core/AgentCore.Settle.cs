@@ -127,6 +127,9 @@ public sealed partial class AgentCore
                 _instances[facts.Instance] = facts with { Deleting = facts.Current!.Run };
                 _effects.Add(new AgentEffect.DeleteFormerUsers(facts.Current, facts.Order!));
                 return true;
+            case LocalAction.Thaw:
+                Thaw(facts);
+                return true;
             case LocalAction.Follow:
                 Follow(facts);
                 return true;

@@ -115,6 +115,7 @@ public sealed partial class AgentCore
             case AgentEvent.Verified verified: Change(verified.Instance, f => f with { Verified = new HealthFacts(verified.Run, verified.Problem is null, Clip(verified.Problem ?? "")) }); break;
             case AgentEvent.FormerUsersFound found: OnFormerUsersFound(found.Instance); break;
             case AgentEvent.FormerUsersDeleted deleted: OnFormerUsersDeleted(deleted); break;
+            case AgentEvent.Thawed thawed: OnThawed(thawed); break;
             case AgentEvent.RoleTaken taken: OnRoleTaken(taken); break;
             case AgentEvent.PositionRead read: OnPositionRead(read); break;
             case AgentEvent.ReportAnswered answered when _reporting.IsUnderWay && answered.Sequence == _reporting.Sequence: OnAnswered(answered.Reply); break;
@@ -272,6 +273,7 @@ public sealed partial class AgentCore
     {
         Folder(made.Instance, made.Generation, FolderFacts.Unknown with { Stage = FolderStage.Ready, LookAtMs = _nowMs + FolderSeenMs });
         NoteFormerUsers(made.Instance, made.HasFormerUsers);
+        Change(made.Instance, facts => facts with { NeedsThaw = made.NeedsThaw, ThawFailure = null });
         if (Facts(made.Instance) is { Order: { Spec.KeepsData: true } order, Folder.Stage: FolderStage.Ready } && order.Generation == made.Generation
             && _memory.Obeyed.GetValueOrDefault(made.Instance) is { HomeMade: false } obeyed && obeyed.Mark == Mark(order))
         {

@@ -60,6 +60,9 @@ public abstract record AgentEffect
     /// <summary>Lets a run delete the data of people who have left the instance; answered by <see cref="AgentEvent.FormerUsersDeleted"/>.</summary>
     public sealed record DeleteFormerUsers(DriverInstance Run, Assignment Assignment) : AgentEffect;
 
+    /// <summary>Runs the thaw hook; answered by <see cref="AgentEvent.Thawed"/>.</summary>
+    public sealed record Thaw(DriverInstance Run, Assignment Assignment) : AgentEffect;
+
     /// <summary>Lets a copy that does not run take its data from its primary; answered by <see cref="AgentEvent.RoleTaken"/>.</summary>
     public sealed record Follow(Assignment Assignment, string Mark) : AgentEffect;
 

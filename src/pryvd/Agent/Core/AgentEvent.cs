@@ -47,7 +47,14 @@ public abstract record AgentEvent
 
     /// <summary>Answers <see cref="AgentEffect.MakeFolder"/>: the home or scratch folder exists.</summary>
     /// <param name="HasFormerUsers">Whether it may have data of people who have left the instance.</param>
-    public sealed record FolderMade(InstanceId Instance, long Generation, bool HasFormerUsers = false) : AgentEvent;
+    public sealed record FolderMade(InstanceId Instance, long Generation, bool HasFormerUsers = false) : AgentEvent
+    {
+        /// <summary>Whether the data may be frozen.</summary>
+        public bool NeedsThaw { get; init; }
+    }
+
+    /// <summary>Answers <see cref="AgentEffect.Thaw"/>. The error is null on success.</summary>
+    public sealed record Thawed(InstanceId Instance, long Run, string? Error) : AgentEvent;
 
     /// <summary>An instance that runs has data of people who have left, which must go before it goes on serving.</summary>
     public sealed record FormerUsersFound(InstanceId Instance) : AgentEvent;

@@ -117,6 +117,14 @@ public sealed record InstanceFacts(InstanceId Instance)
     /// <summary>Why it could not; null while nothing went wrong.</summary>
     public StartTrouble? DeleteTrouble { get; init; }
 
+    /// <summary>Whether its data may be frozen, so that the thaw hook must run before it serves.</summary>
+    public bool NeedsThaw { get; init; }
+
+    /// <summary>The run for which the thaw hook is running.</summary>
+    public long? Thawing { get; init; }
+
+    public StartTrouble? ThawFailure { get; init; }
+
     /// <summary>The last status that the agent gave.</summary>
     public LocalStatus? Status { get; init; }
 

@@ -17,6 +17,9 @@ public enum LocalAction
     /// <summary>Lets a run delete the data of people who have left the instance.</summary>
     DeleteFormerUsers,
 
+    /// <summary>Runs the thaw hook on data that may be frozen.</summary>
+    Thaw,
+
     /// <summary>Lets a copy that does not run take its data from its primary.</summary>
     Follow,
 
@@ -146,9 +149,26 @@ public static class LocalDiff
     }
 
     /// <summary>A run that is well, but has data of people who have left, does not serve yet.</summary>
-    private static LocalStep Running(InstanceFacts facts, DriverInstance run, long nowMs) => Present(facts, run, nowMs) is var step && (step.State != InstanceState.Healthy || !facts.HasFormerUsers) ? step
+    private static LocalStep Running(InstanceFacts facts, DriverInstance run, long nowMs) => Present(facts, run, nowMs) is var step && (step.State != InstanceState.Healthy || !facts.HasFormerUsers) ? AfterThaw(facts, run, step, nowMs)
         : facts.DeleteTrouble is { } trouble && nowMs < trouble.RetryAtMs ? LocalStep.Say(InstanceState.Unhealthy, $"{StatusNotes.HasFormerUsers}{trouble.Reason}", trouble.RetryAtMs) with { Note = StatusNote.RemovedUsersRemain }
         : LocalStep.Say(InstanceState.Starting, StatusNote.DeletingRemovedUsers).With(facts.Deleting == run.Run ? LocalAction.None : LocalAction.DeleteFormerUsers);
+
+    /// <summary>A run whose checks pass is not reported as healthy while its data may be frozen.</summary>
+    private static LocalStep AfterThaw(InstanceFacts facts, DriverInstance run, LocalStep step, long nowMs)
+    {
+        if (step.State != InstanceState.Healthy || !facts.NeedsThaw)
+        {
+            return step;
+        }
+
+        if (facts.ThawFailure is { } failure && nowMs < failure.RetryAtMs)
+        {
+            return LocalStep.Say(InstanceState.Unhealthy, $"its data may be frozen: {failure.Reason}", failure.RetryAtMs);
+        }
+
+        var action = facts.Thawing == run.Run ? LocalAction.None : LocalAction.Thaw;
+        return LocalStep.Say(InstanceState.Starting, "running the thaw hook").With(action);
+    }
 
     private static LocalStep Present(InstanceFacts facts, DriverInstance run, long nowMs)
     {

@@ -305,6 +305,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
             return null;
         }
 
+        // The copy may have been made between the hooks freeze and thaw.
+        new HeldNotes(paths).Write(order.Instance);
         var marker = HomeMarker.Read(copied);
         var isOld = marker is { IsReturned: true } || copied == new StandbyFolder(paths.Standby(order.Instance)).TakenBy(order.HomeJob);
         (HomeMarker.OfReturned(clusterId, order, clock.GetUtcNow(), marker) with { Before = marker?.Before, IsReturned = isOld, ReplacedAt = marker?.ReplacedAt }).Write(copied);

@@ -113,7 +113,7 @@ internal sealed class GuardConnection : IAsyncDisposable
     }
 
     private static GuardReply Accepted(GuardReply reply) =>
-        reply.WhatCase == GuardReply.WhatOneofCase.Refusal ? throw new DriverException(reply.Refusal.Message) { IsEngineSilent = reply.Refusal.EngineSilent } : reply;
+        reply.WhatCase == GuardReply.WhatOneofCase.Refusal ? throw new DriverException(reply.Refusal.Message) { IsEngineSilent = reply.Refusal.EngineSilent, IsBusy = reply.Refusal.Busy } : reply;
 
     private async Task<GuardReply> SendAsync(GuardRequest request, CancellationToken ct)
     {

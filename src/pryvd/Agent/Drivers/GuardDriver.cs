@@ -10,6 +10,11 @@ namespace Pryvd.Agent.Drivers;
 /// <summary>Runs instances under the guard of this node's data folder, as its children or as units of systemd. Starts a guard when none answers.</summary>
 public sealed class GuardDriver : IDriver, IAsyncDisposable
 {
+    /// <summary>How long a hold waits for another one to end. The guard ends every hold after a minute.</summary>
+    private static readonly TimeSpan HoldQueueTimeout = TimeSpan.FromSeconds(90);
+
+    private static readonly TimeSpan HoldRetryInterval = TimeSpan.FromMilliseconds(25);
+
     private static readonly TimeSpan SupervisorPatience = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan SupervisorPace = TimeSpan.FromMilliseconds(100);
 
@@ -150,6 +155,22 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     }
 
     public async Task<HeldInstance?> HoldAsync(InstanceId instance, TimeSpan longest, CancellationToken ct)
+    {
+        var deadline = Hosting.Deadline.In(HoldQueueTimeout);
+        while (true)
+        {
+            try
+            {
+                return await HoldOnceAsync(instance, longest, ct);
+            }
+            catch (DriverException refusal) when (refusal.IsBusy && !deadline.IsOver)
+            {
+                await Task.Delay(HoldRetryInterval, ct);
+            }
+        }
+    }
+
+    private async Task<HeldInstance?> HoldOnceAsync(InstanceId instance, TimeSpan longest, CancellationToken ct)
     {
         var connection = await ConnectionAsync(ct).ConfigureAwait(false);
         if (connection.Version < GuardFrames.WithHolding)

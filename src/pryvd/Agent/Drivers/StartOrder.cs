@@ -174,4 +174,7 @@ public sealed class DriverException(string message, Exception? inner = null) : E
 {
     /// <summary>Whether a container engine did not answer. That says nothing about the instance.</summary>
     public bool IsEngineSilent { get; init; }
+
+    /// <summary>Whether the request may succeed a moment later, for example when another hold has ended.</summary>
+    public bool IsBusy { get; init; }
 }

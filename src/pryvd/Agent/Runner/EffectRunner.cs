@@ -111,6 +111,7 @@ internal sealed class EffectRunner : IAsyncDisposable
             case AgentEffect.ChangeRole change: Begin(effect, async () => await _answer(new AgentEvent.RoleTaken(change.Run.Instance, change.Run.Run, change.Mark, await RoleTaking.ChangeAsync(_parts.Hooks, _parts.Driver, change, _stop).ConfigureAwait(false))).ConfigureAwait(false)); break;
             case AgentEffect.Verify verify: Begin(effect, () => VerifyAsync(verify)); break;
             case AgentEffect.DeleteFormerUsers former: Begin(effect, async () => await _answer(new AgentEvent.FormerUsersDeleted(former.Run.Instance, former.Run.Run, await _former.DeleteAsync(former.Assignment, _stop).ConfigureAwait(false))).ConfigureAwait(false)); break;
+            case AgentEffect.Thaw thaw: Begin(effect, () => ThawAsync(thaw)); break;
             case AgentEffect.CountRestart restart: Begin(effect, () =>
             {
                 _parts.Restarts.Count(restart.Instance, restart.Run, restart.How);
@@ -188,6 +189,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         AgentEffect.Follow follow => new AgentEvent.RoleTaken(follow.Assignment.Instance, null, follow.Mark, reason),
         AgentEffect.ChangeRole change => new AgentEvent.RoleTaken(change.Run.Instance, change.Run.Run, change.Mark, reason),
         AgentEffect.DeleteFormerUsers former => new AgentEvent.FormerUsersDeleted(former.Run.Instance, former.Run.Run, reason),
+        AgentEffect.Thaw thaw => new AgentEvent.Thawed(thaw.Run.Instance, thaw.Run.Run, reason),
         AgentEffect.Report report => new AgentEvent.ReportFailed(report.Message.Sequence),
         _ => new AgentEvent.DriverFailed(reason),
     };
@@ -216,7 +218,7 @@ internal sealed class EffectRunner : IAsyncDisposable
                 _parts.Session.Parts.Logger.LogWarning("{Message}", aside);
             }
 
-            return new AgentEvent.FolderMade(order.Instance, order.Generation, _former.AreIn(order));
+            return new AgentEvent.FolderMade(order.Instance, order.Generation, _former.AreIn(order)) { NeedsThaw = NeedsThaw(order) };
         }
         catch (DataLostException lost)
         {
@@ -226,6 +228,29 @@ internal sealed class EffectRunner : IAsyncDisposable
         {
             return new AgentEvent.FolderFailed(order.Instance, order.Generation, failure.Message, false);
         }
+    }
+
+    /// <summary>A follower takes no writes, so it need not wait for the hook.</summary>
+    private bool NeedsThaw(Assignment order) =>
+        order.Role != InstanceRole.Follower
+        && order.Spec.Hooks.ContainsKey(HookNames.Thaw)
+        && new HeldNotes(_parts.Self.Paths).Has(order.Instance.Whole);
+
+    private async Task ThawAsync(AgentEffect.Thaw thaw)
+    {
+        string? error = null;
+        if (NeedsThaw(thaw.Assignment))
+        {
+            var result = await _parts.Hooks.RunAsync(thaw.Assignment, HookNames.Thaw, HookRunner.NoMore, readsOutput: false, _stop);
+            error = result.Problem;
+        }
+
+        if (error is null)
+        {
+            new HeldNotes(_parts.Self.Paths).Delete(thaw.Assignment.Instance.Whole);
+        }
+
+        await _answer(new AgentEvent.Thawed(thaw.Run.Instance, thaw.Run.Run, error));
     }
 
     private void CleanUp(AgentEffect.CleanUp gone)

@@ -12,6 +12,8 @@ internal sealed class StandbyBook
     /// <summary>How many rounds somebody waits for.</summary>
     private readonly ConcurrentDictionary<InstanceId, int> _asked = new();
 
+    private readonly ConcurrentDictionary<InstanceId, TaskCompletionSource<string>> _lastRounds = new();
+
     public IReadOnlyCollection<KeyValuePair<InstanceId, StandbyCopy>> All => _all.ToArray();
 
     public StandbyCopy? Find(InstanceId instance) => _all.GetValueOrDefault(instance);
@@ -27,6 +29,15 @@ internal sealed class StandbyBook
 
     /// <summary>One that was asked for when it began has come to its end.</summary>
     public void Answer(InstanceId instance) => _asked.AddOrUpdate(instance, 0, (_, rounds) => Math.Max(0, rounds - 1));
+
+    /// <summary>Requests a round that starts after this call, because the machine of the instance is shutting down.</summary>
+    /// <returns>The error of that round; empty if it succeeded.</returns>
+    public Task<string> RequestLastRound(InstanceId instance) =>
+        _lastRounds.GetOrAdd(instance, _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+
+    /// <summary>Removes and returns the pending request; null if there is none.</summary>
+    public TaskCompletionSource<string>? TakeLastRoundRequest(InstanceId instance) =>
+        _lastRounds.TryRemove(instance, out var request) ? request : null;
 
     public IEnumerable<StandbyReport> Reports() => _all.Select(item => new StandbyReport
     {

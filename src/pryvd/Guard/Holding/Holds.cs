@@ -31,13 +31,13 @@ internal sealed class Holds(GuardFolder folder, Runs runs, Inbox inbox, GuardLog
 
         if (_all.Count(held => !held.IsOver) >= Most || _all.Any(held => held.Instance == key && !held.IsOver))
         {
-            throw new GuardException($"{key.Instance} is held by somebody else just now, or too many others are.");
+            throw new GuardBusyException($"{key.Instance} is held by somebody else just now, or too many others are.");
         }
 
         var alive = runs.Alive.Where(run => run.Key.Instance.Whole == key.Instance).ToList();
         if (alive.Any(run => run.Record.Run.Pid == 0))
         {
-            throw new GuardException($"{key.Instance} is just being started.");
+            throw new GuardBusyException($"{key.Instance} is just being started.");
         }
 
         var living = alive.Where(run => run.Process is not null).ToList();

@@ -63,6 +63,30 @@ public static class JobRules
     public static InstanceId? InstanceOf(string subject) =>
         subject.StartsWith(InstanceSubject, StringComparison.Ordinal) && InstanceId.TryParse(subject[InstanceSubject.Length..], out var instance) ? instance : null;
 
+    /// <summary>The open job that has the instance as a subject. There is at most one.</summary>
+    public static Job? OpenJobOn(ClusterState state, InstanceId instance)
+    {
+        var subject = SubjectOf(instance);
+        return state.Jobs.Values.FirstOrDefault(job => job.IsOpen && job.Subjects.Contains(subject));
+    }
+
+    /// <summary>The job after a person has cancelled it; null if it is past the step that cannot be undone.</summary>
+    /// <param name="isNow">Whether a running command is stopped instead of awaited.</param>
+    public static Job? Cancel(ClusterState state, Job job, bool isNow)
+    {
+        if (job.State != JobState.Cancelling)
+        {
+            return Cancel(job, isNow) ?? JobPreemption.Abandon(state, job);
+        }
+
+        if (!isNow)
+        {
+            return job;
+        }
+
+        return JobPreemption.Abandon(state, job) ?? (job.Work is null or { Stop: true } ? job : Cancel(job, isNow));
+    }
+
     /// <summary>Instances that nobody else starts, stops or moves now, and the job that holds each.</summary>
     public static IReadOnlyDictionary<InstanceId, Job> Held(ClusterState state) => state.Jobs.Values
         .Where(job => job is { IsOpen: true, State: not JobState.Cancelling })

@@ -22,7 +22,7 @@ public static class Failovers
     /// <param name="copyOf">The standby of an instance, as its node says; null for none.</param>
     /// <param name="timeMs">The cluster's time.</param>
     public static IEnumerable<Assignment> Due(ClusterState state, Func<NodeId, TimeSpan> silenceOf, Func<Assignment, StandbyCopy?> copyOf, long timeMs) =>
-        state.Running.Assignments.All.Where(held => held is { Spec.Home: HomePolicy.Standby, HomeMade: true, Standby: not null } && IsWanted(state, held) && (IsAway(state, held, silenceOf) || HasLost(state, held, timeMs)) && copyOf(held) is { IsWhole: true } copy && IsNew(state, held, copy, timeMs) && IsRested(state, held, timeMs)).Take(AtOnce);
+        state.Running.Assignments.All.Where(held => held is { Spec.Home: HomePolicy.Standby, HomeMade: true, Standby: not null } && IsWanted(state, held) && (IsAway(state, held, silenceOf) || HasLost(state, held, timeMs)) && copyOf(held) is { IsWhole: true } copy && IsNew(state, held, copy, timeMs) && !CleanShutdown.LacksLastWrites(state, held, copy) && IsRested(state, held, timeMs)).Take(AtOnce);
 
     /// <summary>As the leader begins it.</summary>
     public static Job Of(Assignment held) => FailoverJob.Of(held.Instance, machineOff: false).With(ByItself, "yes");
@@ -44,9 +44,17 @@ public static class Failovers
     private static bool HasLost(ClusterState state, Assignment held, long timeMs) =>
         state.Running.StatusOf(held) is { State: InstanceState.DataLost } lost && timeMs - state.PastMs(lost.SinceMs) >= state.Settings.StandbyAfterMs;
 
+    /// <summary>An open job is no obstacle if it gives way. A failover that did not move the instance is retried after a pause.</summary>
     private static bool IsRested(ClusterState state, Assignment held, long timeMs)
     {
+        if (JobRules.OpenJobOn(state, held.Instance) is not null && JobPreemption.BlockingJob(state, held) is null)
+        {
+            return false;
+        }
+
         var subject = JobRules.SubjectOf(held.Instance);
-        return state.Jobs.Values.All(job => !job.Subjects.Contains(subject) || (!job.IsOpen && (job.Kind != FailoverJob.Kind.Name || timeMs - state.PastMs(job.ChangedMs) >= PauseMs)));
+        return state.Jobs.Values
+            .Where(job => job.Kind == FailoverJob.Kind.Name && job.Id > held.HomeJob && job.Subjects.Contains(subject))
+            .All(job => timeMs - state.PastMs(job.ChangedMs) >= PauseMs);
     }
 }

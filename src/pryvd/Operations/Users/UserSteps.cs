@@ -45,6 +45,12 @@ internal static class UserSteps
             return StepResult.Done(job.Message) with { Job = job with { Work = null } };
         }
 
+        if (job.Work is { } work && work.Node != task.Node)
+        {
+            // The instance has failed over, and its previous node may never answer.
+            return StepResult.Wait(job.Message) with { Job = job with { Work = null } };
+        }
+
         var result = WorkStep.Do(job, input, task, what, TimeSpan.MaxValue);
         var tries = int.TryParse(job[Tries], CultureInfo.InvariantCulture, out var number) ? number : 0;
         return result.Turn == StepTurn.Done ? result with { Job = result.Job!.With(Tries, ""), Message = job.Message }

@@ -62,6 +62,10 @@ internal sealed partial class World
                 }
 
                 break;
+            case AgentEffect.Thaw thaw:
+                IsFrozen = ThawError is not null;
+                Hear(new AgentEvent.Thawed(thaw.Run.Instance, thaw.Run.Run, ThawError));
+                break;
             case AgentEffect.Follow follow:
                 Roles.Add($"at rest: {follow.Mark}");
                 Hear(new AgentEvent.RoleTaken(follow.Assignment.Instance, null, follow.Mark, RoleFault));
@@ -91,7 +95,7 @@ internal sealed partial class World
 
     private AgentEvent FolderAnswer(Assignment order) => DataLost
         ? new AgentEvent.FolderFailed(order.Instance, order.Generation, "the marker is missing", true)
-        : FolderFault is { } fault ? new AgentEvent.FolderFailed(order.Instance, order.Generation, fault, false) : new AgentEvent.FolderMade(order.Instance, order.Generation, HasFormerUsers);
+        : FolderFault is { } fault ? new AgentEvent.FolderFailed(order.Instance, order.Generation, fault, false) : new AgentEvent.FolderMade(order.Instance, order.Generation, HasFormerUsers) { NeedsThaw = IsFrozen };
 
     private DriverInstance? Find(InstanceId instance, long run) => _runs.Find(r => r.Instance == instance && r.Run == run);
 

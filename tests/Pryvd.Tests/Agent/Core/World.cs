@@ -107,6 +107,11 @@ internal sealed partial class World
     /// <summary>Why that cannot be deleted; it takes for ever while this is empty.</summary>
     public string? DeleteFault { get; set; }
 
+    public bool IsFrozen { get; set; }
+
+    /// <summary>The error of the thaw hook; null if it succeeds.</summary>
+    public string? ThawError { get; set; }
+
     /// <summary>How often it was to be deleted.</summary>
     public int Deletions { get; private set; }
 

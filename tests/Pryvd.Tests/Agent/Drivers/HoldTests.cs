@@ -29,6 +29,17 @@ public sealed class HoldTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_second_hold_waits_until_the_first_has_ended()
+    {
+        var run = await StartAsync();
+        await HoldAsync(run, Short);
+
+        var second = await HoldAsync(run, DriverLab.Patience);
+
+        Assert.Null((await second.LetGoAsync()).Broken);
+    }
+
+    [Fact]
     public async Task It_goes_on_when_the_holder_dies()
     {
         var run = await StartAsync();

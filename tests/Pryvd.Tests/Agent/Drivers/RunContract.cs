@@ -300,7 +300,6 @@ public abstract class RunContract : IAsyncLifetime
         var before = (SizeOf("child"), SizeOf("stray"));
         await GrowsAsync("other");
         Assert.Equal(before, (SizeOf("child"), SizeOf("stray")));
-        await Assert.ThrowsAsync<DriverException>(() => Lab.Driver.HoldAsync(order.Instance, DriverLab.Patience, CancellationToken.None));
         var time = await held.LetGoAsync();
 
         Assert.Null(time.Broken);

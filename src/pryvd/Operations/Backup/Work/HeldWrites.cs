@@ -81,11 +81,15 @@ internal sealed class HeldWrites(AgentPaths paths, HookRunner hooks, IDriver dri
     public async Task<IReadOnlyList<string>> LetOthersGoAsync(ClusterState state, NodeId self, IReadOnlySet<InstanceId> busy, CancellationToken cancel)
     {
         var problems = new List<string>();
-        foreach (var instance in _notes.All().Where(instance => !busy.Contains(instance) && IsDue(instance)))
+        foreach (var instance in _notes.All().Where(instance => (!busy.Contains(instance) || HasArrived(state, instance)) && IsDue(instance)))
         {
             if (state.Running.Assignments.Find(instance) is not { } order || order.Node != self)
             {
-                _notes.Delete(instance);
+                // A removed instance may come back to its home, which is then still frozen.
+                if (!Directory.Exists(paths.Home(instance)))
+                {
+                    _notes.Delete(instance);
+                }
             }
             else if (await LetGoAsync(order, cancel).ConfigureAwait(false) is { } problem)
             {
@@ -109,6 +113,15 @@ internal sealed class HeldWrites(AgentPaths paths, HookRunner hooks, IDriver dri
             await Task.Delay(Pause, cancel).ConfigureAwait(false);
         }
     }
+
+    /// <summary>
+    /// Whether a move or a failover is waiting for the instance to become healthy here. Frozen data may fail the checks, so
+    /// the thaw cannot wait for the end of that job.
+    /// </summary>
+    private static bool HasArrived(ClusterState state, InstanceId instance) =>
+        state.Running.Assignments.Find(instance) is { } assignment
+        && state.Jobs.GetValueOrDefault(assignment.HomeJob) is { IsOpen: true }
+        && state.Running.StatusOf(assignment) is not null;
 
     private bool IsDue(InstanceId instance) => !_failedAt.TryGetValue(instance, out var failed) || Stopwatch.GetElapsedTime(failed) > LongPause;
 

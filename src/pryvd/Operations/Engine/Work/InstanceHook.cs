@@ -14,6 +14,12 @@ internal sealed class InstanceHook(AgentParts parts)
     {
         var instance = MoveJob.InstanceOf(ask.Job);
         var held = parts.Session.Store.Read().State.Running.Assignments.Find(instance) ?? throw new WorkException($"{instance} is not here any more");
+        if (ask.Work.Command == HookNames.Freeze)
+        {
+            // The job may be ended while this node is down. The node then thaws the instance by itself.
+            new HeldNotes(parts.Self.Paths).Write(held.Instance);
+        }
+
         var outcome = await parts.Hooks.RunAsync(held, ask.Work.Command, HookRunner.NoMore, readsOutput: false, cancel).ConfigureAwait(false);
         if (outcome.Problem is { } problem)
         {

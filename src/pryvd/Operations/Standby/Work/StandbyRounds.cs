@@ -23,16 +23,13 @@ internal sealed class StandbyRounds(AgentParts parts)
     /// <summary>Of the instance itself, among the turns of its users: a round, or somebody who uses what rounds have made.</summary>
     public const string Turn = "";
 
-    /// <summary>A round reads and writes much.</summary>
-    private const int AtOnce = 2;
-
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
 
     /// <summary>A copy from before an update, once the new version has run well.</summary>
     private static readonly TimeSpan KeptFor = FormerHomes.KeptFor;
 
-    /// <summary>When the last round of each began, and whether it still goes on.</summary>
-    private readonly Dictionary<InstanceId, (long Began, Task Round)> _rounds = [];
+    /// <summary>The latest round of each instance, with the timestamp of its start.</summary>
+    private readonly Dictionary<InstanceId, (long Began, Task<RoundEnd> Round)> _rounds = [];
 
     /// <summary>Since when this node keeps those that it was given while this ran, in the cluster's time. What it still has from an earlier turn may be very old, and does not count.</summary>
     private readonly ConcurrentDictionary<InstanceId, long> _since = new();
@@ -55,9 +52,14 @@ internal sealed class StandbyRounds(AgentParts parts)
                     _since[held.Instance] = parts.Session.Time.NowMs;
                     Put(held.Instance, "");
                 }
-
-                Look(state, held, cancel);
+                else if (before is null)
+                {
+                    // Reports the copy that was made before this daemon started.
+                    Put(held.Instance, "");
+                }
             }
+
+            StartRounds(state, kept, cancel);
 
             foreach (var held in state.Running.Assignments.On(parts.Self.Node).Where(held => held.Spec.Updating.BringsDataBack))
             {
@@ -82,20 +84,64 @@ internal sealed class StandbyRounds(AgentParts parts)
         }
     }
 
-    private void Look(ClusterState state, Assignment held, CancellationToken cancel)
+    private void StartRounds(ClusterState state, List<Assignment> standbys, CancellationToken cancel)
     {
-        // An update waits for one.
-        var isAwaited = parts.Standbys.IsAsked(held.Instance) || (ToKeepBefore(state, held) is { } version && parts.Standbys.Find(held.Instance)?.Kept?.Version != version);
-        var (each, known) = (isAwaited ? Pace : TimeSpan.FromMilliseconds(Standbys.EachMs(state.Settings, held.Spec)), _rounds.TryGetValue(held.Instance, out var last));
-        if (!known)
+        foreach (var assignment in standbys.Where(IsIdle))
         {
-            // What a daemon before this one has brought.
-            Put(held.Instance, "");
+            if (parts.Standbys.TakeLastRoundRequest(assignment.Instance) is { } request)
+            {
+                Start(assignment, request, cancel);
+            }
         }
 
-        if (each > TimeSpan.Zero && (!known || (last.Round.IsCompleted && Stopwatch.GetElapsedTime(last.Began) >= each)) && _rounds.Values.Count(round => !round.Round.IsCompleted) < AtOnce && IsFree(state, held))
+        var due = standbys.Where(IsIdle).Select(assignment => DueRoundOf(state, assignment)).OfType<DueRound>();
+        var running = _rounds.Values.Count(latest => !latest.Round.IsCompleted);
+        foreach (var round in StandbySchedule.Choose(due, running).ToList())
         {
-            _rounds[held.Instance] = (Stopwatch.GetTimestamp(), Task.Run(() => TryAsync(state, held, cancel), cancel));
+            Start(round.Assignment, lastRound: null, cancel);
+        }
+    }
+
+    private bool IsIdle(Assignment assignment) => !_rounds.TryGetValue(assignment.Instance, out var latest) || latest.Round.IsCompleted;
+
+    private RoundEnd LatestEnd(InstanceId instance) =>
+        _rounds.TryGetValue(instance, out var latest) && latest.Round.IsCompletedSuccessfully ? latest.Round.Result : default;
+
+    private DueRound? DueRoundOf(ClusterState state, Assignment held)
+    {
+        var copy = parts.Standbys.Find(held.Instance);
+        var isUrgent = parts.Standbys.IsAsked(held.Instance) || (ToKeepBefore(state, held) is { } version && copy?.Kept?.Version != version);
+        var interval = isUrgent ? Pace : TimeSpan.FromMilliseconds(Standbys.EachMs(state.Settings, held.Spec));
+        if (interval == TimeSpan.Zero)
+        {
+            return null;
+        }
+
+        var end = LatestEnd(held.Instance);
+        var isDue = !_rounds.TryGetValue(held.Instance, out var latest)
+            || (Stopwatch.GetElapsedTime(latest.Began) >= interval
+                && Stopwatch.GetElapsedTime(end.Timestamp) >= StandbySchedule.Backoff(interval, end.Failures));
+        return isDue && StandbySchedule.MayCopy(state, held) ? new DueRound(held, copy?.MomentMs ?? 0, isUrgent) : null;
+    }
+
+    /// <param name="lastRound">The request of a node that is shutting down; null for a regular round.</param>
+    private void Start(Assignment assignment, TaskCompletionSource<string>? lastRound, CancellationToken cancel)
+    {
+        var failures = LatestEnd(assignment.Instance).Failures;
+        _rounds[assignment.Instance] = (Stopwatch.GetTimestamp(), Task.Run(RunRoundAsync, cancel));
+
+        async Task<RoundEnd> RunRoundAsync()
+        {
+            var error = "the round was interrupted";
+            try
+            {
+                error = await TryAsync(assignment.Instance, isLast: lastRound is not null, cancel);
+                return new RoundEnd(Stopwatch.GetTimestamp(), error.Length == 0 ? 0 : failures + 1);
+            }
+            finally
+            {
+                lastRound?.TrySetResult(error);
+            }
         }
     }
 
@@ -103,23 +149,20 @@ internal sealed class StandbyRounds(AgentParts parts)
     private static long? ToKeepBefore(ClusterState state, Assignment held) =>
         state.Running.Components.GetValueOrDefault(held.Instance.Component) is { } component && Standbys.AreKept(component, held) ? component.Version : null;
 
-    /// <summary>A job that moves the home, or makes the standby the home, has both to itself.</summary>
-    private static bool IsFree(ClusterState state, Assignment held)
-    {
-        var subject = JobRules.SubjectOf(held.Instance);
-        return state.Nodes.Find(held.Node) is { IsGone: false, IsSilent: false } && state.Jobs.Values.All(job => !job.IsOpen || !job.Subjects.Contains(subject) || job.Kind == BackupJob.Kind.Name);
-    }
-
     /// <summary>What fails is tried again with the next round. Each problem is logged once.</summary>
-    private async Task TryAsync(ClusterState state, Assignment held, CancellationToken cancel)
+    /// <param name="isLast">The home is shutting down, so it counts as dead, and no job will continue there.</param>
+    /// <returns>The error; empty if there was none.</returns>
+    private async Task<string> TryAsync(InstanceId instance, bool isLast, CancellationToken cancel)
     {
         var problem = "";
         try
         {
-            using var turn = await parts.Turns.EnterAsync(held.Instance, Turn, cancel).ConfigureAwait(false);
-            if (!IsFree(State, held))
+            using var turn = await parts.Turns.EnterAsync(instance, Turn, cancel).ConfigureAwait(false);
+            var state = State;
+            var held = state.Running.Assignments.Find(instance);
+            if (held is null || held.Standby != parts.Self.Node || (!isLast && !StandbySchedule.MayCopy(state, held)))
             {
-                return;
+                return "";
             }
 
             await RoundAsync(state, held, cancel).ConfigureAwait(false);
@@ -129,12 +172,13 @@ internal sealed class StandbyRounds(AgentParts parts)
             problem = failure is RpcException rpc ? LostCall.Reason(rpc) : failure.Message;
         }
 
-        if (problem.Length > 0 && parts.Standbys.Find(held.Instance)?.Problem != problem)
+        if (problem.Length > 0 && parts.Standbys.Find(instance)?.Problem != problem)
         {
-            parts.Session.Parts.Logger.LogWarning("The standby of {Instance} is not up to date: {Problem}", held.Instance, problem);
+            parts.Session.Parts.Logger.LogWarning("The standby of {Instance} is not up to date: {Problem}", instance, problem);
         }
 
-        Put(held.Instance, problem);
+        Put(instance, problem);
+        return problem;
     }
 
     private void Put(InstanceId instance, string problem)
@@ -165,7 +209,11 @@ internal sealed class StandbyRounds(AgentParts parts)
         }
 
         var isAsked = parts.Standbys.IsAsked(held.Instance);
-        await new StandbyRound(parts.Driver, folder, source, progress, () => parts.Session.Time.NowMs, TimeSpan.FromMilliseconds(state.Settings.HoldMs))
+
+        // A round that starts after a stop has all writes up to that stop, even if this node's clock is slightly behind.
+        var stoppedAtMs = StandbySchedule.StoppedAtMs(state, held);
+        long NowMs() => Math.Max(parts.Session.Time.NowMs, stoppedAtMs ?? 0);
+        await new StandbyRound(parts.Driver, folder, source, progress, NowMs, StandbySchedule.MaxHold(state, isRunning: stoppedAtMs is null))
         {
             IsAsked = isAsked,
             Say = said => parts.Session.Parts.Logger.LogInformation("{Instance}: {Said}", held.Instance, said),
@@ -180,4 +228,7 @@ internal sealed class StandbyRounds(AgentParts parts)
             folder.Keep(version, hasRun: state.Running.Versions.Find(held.Instance.Component, held.SpecVersion) is not { Fate: not VersionFate.Ran });
         }
     }
+
+    /// <param name="Failures">The number of rounds in a row that have failed.</param>
+    private readonly record struct RoundEnd(long Timestamp, int Failures);
 }

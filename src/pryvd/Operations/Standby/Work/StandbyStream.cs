@@ -28,6 +28,7 @@ internal static class StandbyStream
         }),
         Of(HotFiles.Name, (_, home) => home.Blocks(GuardLauncher.OwnProgram)),
         new(OfferedHome.Held, HoldAsync) { IsForJobs = false },
+        LastRounds.Request,
     ];
 
     private static StreamKind Of(string name, Func<StreamAsk, OfferedHome, BoundedCommand> compose) => new(name, (ask, cancel) => Task.Run(() => compose(ask, HomeOf(ask).Home), cancel)) { IsForJobs = false };
@@ -36,7 +37,9 @@ internal static class StandbyStream
     private static async Task<BoundedCommand> HoldAsync(StreamAsk ask, CancellationToken cancel)
     {
         var (instance, home) = HomeOf(ask);
-        var held = await ask.Parts.Driver.HoldAsync(instance, TimeSpan.FromMilliseconds(ask.State.Settings.HoldMs), cancel).ConfigureAwait(false)
+        var runs = await ask.Parts.Driver.ListAsync(cancel);
+        var isRunning = runs.Any(run => run.Instance.Whole == instance && run.End is null);
+        var held = await ask.Parts.Driver.HoldAsync(instance, StandbySchedule.MaxHold(ask.State, isRunning), cancel).ConfigureAwait(false)
             ?? throw Errors.Conflict($"The guard on node {ask.Parts.Self.Name} is older than its daemon and cannot let {instance} stand still. 'systemctl restart pryvd-guard' starts the new one; what runs goes on.");
         return home.AllEntries(isHeld: true) with { Release = () => ReleaseAsync(ask, held) };
     }

@@ -1,0 +1,63 @@
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
+
+namespace Pryvd.Operations;
+
+/// <summary>
+/// Ends jobs whose instance is on a dead node. Such a job can neither finish nor undo its steps, and it must not delay a
+/// failover. A node that returns treats the job as any other that ended: it deletes unfinished copies and thaws its instances.
+/// </summary>
+public static class JobPreemption
+{
+    /// <summary>The open job that has to give way before the instance can fail over; null if there is none.</summary>
+    public static Job? BlockingJob(ClusterState state, Assignment assignment)
+    {
+        var job = JobRules.OpenJobOn(state, assignment.Instance);
+        if (job is null || !IsNodeDown(state, assignment.Node) || job.Kind == RehomeJob.Kind.Name)
+        {
+            return null;
+        }
+
+        // A failover gives way only after it has moved the instance, when the new node has died, too.
+        var isPendingFailover = job.Kind == FailoverJob.Kind.Name && assignment.HomeJob != job.Id;
+        return isPendingFailover ? null : job;
+    }
+
+    /// <summary>The job after it has given up the instance.</summary>
+    public static Job Preempt(ClusterState state, Job job, Assignment assignment)
+    {
+        if (job.Kind == BackupJob.Kind.Name)
+        {
+            // A backup reports the instance as not saved and continues with the others.
+            return job with { Subjects = job.Subjects.Remove(JobRules.SubjectOf(assignment.Instance)) };
+        }
+
+        var message = $"{Interrupted(state, job, assignment)} The job was ended so that the instance can fail over.";
+        return job with { State = JobState.Failed, Work = null, Message = message };
+    }
+
+    /// <summary>Cancels a job without undoing its steps. Returns null unless one of its instances is on a dead node.</summary>
+    public static Job? Abandon(ClusterState state, Job job)
+    {
+        var stranded = job.Subjects.Select(JobRules.InstanceOf).OfType<InstanceId>()
+            .Select(state.Running.Assignments.Find).OfType<Assignment>()
+            .FirstOrDefault(assignment => IsNodeDown(state, assignment.Node));
+        if (stranded is null)
+        {
+            return null;
+        }
+
+        var message = $"{Interrupted(state, job, stranded)} The job was cancelled, and its steps were not undone.";
+        return job with { State = JobState.Cancelled, Work = null, Message = message };
+    }
+
+    public static bool IsNodeDown(ClusterState state, NodeId node) =>
+        state.Nodes.Find(node) is null or { IsGone: true } or { State: NodeState.Dead };
+
+    private static string Interrupted(ClusterState state, Job job, Assignment assignment)
+    {
+        var node = state.Nodes.Find(assignment.Node)?.Name ?? assignment.Node.Value;
+        return $"Node {node}, which has {assignment.Instance}, went down during the step {job.Step}.";
+    }
+}

@@ -1,0 +1,60 @@
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
+
+namespace Pryvd.Operations;
+
+/// <summary>Decides when a node makes the rounds of its standbys.</summary>
+public static class StandbySchedule
+{
+    /// <summary>A round reads and writes a lot. Urgent rounds have as many slots again.</summary>
+    public const int MaxParallelRounds = 2;
+
+    /// <summary>Failures in a row that are retried at the normal interval.</summary>
+    private const int FailuresWithoutBackoff = 2;
+
+    private const int MaxBackoffFactor = 8;
+
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(10);
+
+    /// <summary>The longest hold that the guard grants.</summary>
+    private static readonly TimeSpan MaxHoldOfStopped = TimeSpan.FromMinutes(1);
+
+    /// <summary>Whether a regular round may start. Rounds continue during the long steps of jobs, so the standby stays recent.</summary>
+    public static bool MayCopy(ClusterState state, Assignment assignment) =>
+        state.Nodes.Find(assignment.Node) is { IsGone: false, IsSilent: false }
+        && (JobRules.OpenJobOn(state, assignment.Instance) is not { } job || AllowsRounds(job));
+
+    /// <summary>When the instance was recorded as stopped, in cluster time; null if it may be running.</summary>
+    public static long? StoppedAtMs(ClusterState state, Assignment assignment) =>
+        state.Running.StatusOf(assignment) is { State: InstanceState.Stopped } status ? state.PastMs(status.SinceMs) : null;
+
+    /// <summary>How long the last pass of a round may take. Holding an instance that is not running delays nobody.</summary>
+    public static TimeSpan MaxHold(ClusterState state, bool isRunning) =>
+        isRunning ? TimeSpan.FromMilliseconds(state.Settings.HoldMs) : MaxHoldOfStopped;
+
+    /// <summary>The pause after the end of a failed round.</summary>
+    public static TimeSpan Backoff(TimeSpan interval, int failures)
+    {
+        if (failures <= FailuresWithoutBackoff)
+        {
+            return TimeSpan.Zero;
+        }
+
+        var backoff = interval * Math.Min(MaxBackoffFactor, Math.Pow(2, failures - FailuresWithoutBackoff));
+        return backoff < MaxBackoff ? backoff : MaxBackoff;
+    }
+
+    /// <summary>The rounds that start now: urgent ones first, then the oldest copies.</summary>
+    /// <param name="running">The number of rounds in progress.</param>
+    public static IEnumerable<DueRound> Choose(IEnumerable<DueRound> due, int running) => due
+        .OrderByDescending(round => round.IsUrgent).ThenBy(round => round.MomentMs)
+        .TakeWhile((round, position) => running + position < MaxParallelRounds * (round.IsUrgent ? 2 : 1));
+
+    /// <summary>These steps neither change the home nor take the standby.</summary>
+    private static bool AllowsRounds(Job job) => job.Kind == BackupJob.Kind.Name || job.Step is "fetch" or "copy" or "start";
+}
+
+/// <param name="MomentMs">The time of the present copy; 0 if there is none.</param>
+/// <param name="IsUrgent">Whether an update or a job is waiting for the round.</param>
+public sealed record DueRound(Assignment Assignment, long MomentMs, bool IsUrgent);

@@ -1,0 +1,106 @@
+using Microsoft.Extensions.Logging;
+using Pryv.Internal.V1;
+using Pryvd.Agent.Runner;
+using Pryvd.Model.Components;
+using Pryvd.Rpc;
+
+namespace Pryvd.Operations.Work;
+
+/// <summary>Before a machine shuts down, the standbys of its stopped instances copy their last writes.</summary>
+internal static class LastRounds
+{
+    private const string StreamName = "standby-last";
+    private const int MaxAttempts = 3;
+
+    /// <summary>A node serves 32 streams, and each round uses several.</summary>
+    private const int MaxParallel = 4;
+
+    private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long the standby node waits for the stop to appear in the replicated state.</summary>
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>The request, served by the standby node. The stream ends when the round is complete.</summary>
+    public static readonly StreamKind Request = new(StreamName, ServeAsync) { IsForJobs = false };
+
+    /// <summary>Runs on the node that shuts down, after its instances have stopped. Failures are logged.</summary>
+    /// <param name="extendTimeout">Tells the service manager how long this may take.</param>
+    public static async Task RunAsync(AgentParts parts, Action<TimeSpan> extendTimeout)
+    {
+        var assignments = parts.Session.Store.Read().State.Running.Assignments.On(parts.Self.Node)
+            .Where(assignment => assignment.Standby is not null).ToList();
+        if (assignments.Count == 0)
+        {
+            return;
+        }
+
+        extendTimeout(ShutdownTimeout + TimeSpan.FromSeconds(30));
+        using var timeout = new CancellationTokenSource(ShutdownTimeout);
+        await Parallel.ForEachAsync(assignments, new ParallelOptions { MaxDegreeOfParallelism = MaxParallel }, async (assignment, _) =>
+        {
+            if (await RequestAsync(parts, assignment, timeout.Token) is { } error)
+            {
+                parts.Session.Parts.Logger.LogWarning(
+                    "The standby of {Instance} lacks the last writes before the shutdown: {Error}", assignment.Instance, error);
+            }
+        });
+    }
+
+    /// <returns>The error, or null if the round succeeded.</returns>
+    private static async Task<string?> RequestAsync(AgentParts parts, Assignment assignment, CancellationToken cancel)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            if (parts.Session.Store.Read().State.Nodes.Find(assignment.Standby!.Value) is not { IsGone: false, IsSilent: false } node)
+            {
+                return "its node is down";
+            }
+
+            var standby = new HomeSource(parts.Session, node, what => new StreamOpening { What = what, Replica = $"{assignment.Instance}" });
+            var end = await standby.JoinAsync(StreamName, Stream.Null, Stream.Null, cancel);
+            if (end.Program is not null)
+            {
+                return null;
+            }
+
+            if (cancel.IsCancellationRequested || end.Lost is null)
+            {
+                return $"the round did not finish within {JobText.Time(ShutdownTimeout)}";
+            }
+
+            if (attempt == MaxAttempts)
+            {
+                return LostCall.Reason(end.Lost);
+            }
+
+            await Task.Delay(RetryDelay, CancellationToken.None);
+        }
+    }
+
+    private static async Task<BoundedCommand> ServeAsync(StreamAsk ask, CancellationToken cancel)
+    {
+        var self = ask.Parts.Self;
+        var assignment = InstanceId.TryParse(ask.Opening.Replica, out var instance) ? ask.State.Running.Assignments.Find(instance) : null;
+        if (assignment is null || assignment.Node != ask.Caller || assignment.Standby != self.Node)
+        {
+            throw Errors.Conflict($"Node {self.Name} has no standby of that instance of node {ask.Caller}.");
+        }
+
+        var deadline = Hosting.Deadline.In(StopTimeout);
+        while (StandbySchedule.StoppedAtMs(ask.Parts.Session.Store.Read().State, assignment) is null && !deadline.IsOver)
+        {
+            await Task.Delay(PollInterval, cancel);
+        }
+
+        var error = await ask.Parts.Standbys.RequestLastRound(instance).WaitAsync(cancel);
+        if (error.Length > 0)
+        {
+            throw Errors.Conflict(error);
+        }
+
+        return new BoundedCommand(["/bin/true"], new Dictionary<string, string>(), "/") { Timeout = StopTimeout };
+    }
+}

@@ -1,0 +1,31 @@
+using Pryvd.Operations;
+using Pryvd.Tests.Commands;
+
+namespace Pryvd.Tests.Operations;
+
+public sealed class StandbyScheduleTests
+{
+    [Theory]
+    [InlineData(0, new long[] { 40, 0 })]
+    [InlineData(1, new long[] { 40 })]
+    [InlineData(3, new long[] { 40 })]
+    [InlineData(4, new long[0])]
+    public void Urgent_rounds_go_first_and_then_the_oldest_copy(int running, long[] expected)
+    {
+        var records = MakeRunning.Cluster(1);
+        records.Apply(MakeRunning.Put(MakeRunning.Spec("db")));
+        records.Apply(MakeRunning.Decide(MakeRunning.Decision(records, "place", "db", 0, "n1")));
+        var db = records.Assigned("db", 0);
+        DueRound[] due = [new(db, 30, false), new(db, 20, false), new(db, 0, false), new(db, 40, true)];
+
+        Assert.Equal(expected, StandbySchedule.Choose(due, running).Select(round => round.MomentMs));
+    }
+
+    [Theory]
+    [InlineData(60, 2, 0)]
+    [InlineData(60, 3, 120)]
+    [InlineData(60, 10_000, 480)]
+    [InlineData(3_600, 3, 600)]
+    public void Rounds_that_keep_failing_back_off_up_to_a_limit(int intervalSeconds, int failures, int expectedSeconds) =>
+        Assert.Equal(expectedSeconds, StandbySchedule.Backoff(TimeSpan.FromSeconds(intervalSeconds), failures).TotalSeconds);
+}
