@@ -61,6 +61,16 @@ internal sealed class ComponentPlans(CurrentOverseer overseer)
         var plan = Planner.Plan(wished);
         var reply = new PlanComponentsReply { Components = { ComponentRequests.Diffs(input.State, specs).Select(ComponentMessages.Of) } };
         reply.Notes.AddRange(specs.Select(spec => FailedBefore(input.Running, spec)).OfType<string>());
+        reply.ReturnsData = DataRollbackPlans.ReturnsData(input.State, request.Former);
+        if (reply.ReturnsData)
+        {
+            reply.Notes.AddRange(DataRollbackPlans.RollbackNotes(input, request.Former));
+        }
+        else if (request.Former is null)
+        {
+            reply.Notes.AddRange(specs.Select(spec => DataRollbackPlans.UpdateNote(input.State, spec)).OfType<string>());
+        }
+
         reply.Notes.AddRange(SharedHosts.Of(wished.Running, specs));
         reply.Notes.AddRange(StandbyNotices.OfNew(input.State, specs));
         reply.Notes.AddRange(specs.Where(spec => NeedsNoLease(input.Running, spec)).Select(spec =>

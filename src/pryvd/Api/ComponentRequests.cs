@@ -43,6 +43,11 @@ internal static class ComponentRequests
     public static PutComponent Put(ClusterState state, ApplyComponentsRequest request, IReadOnlyList<ComponentSpec> specs)
     {
         var command = new PutComponent { Writes = { specs.Select(spec => new ComponentWrite { Name = spec.Name, SpecJson = SpecJson.Write(spec), Returns = request.Former is not null }) } };
+        if (request.Former is { WithData: true } former)
+        {
+            command.Writes[0].DataOfVersion = former.Version;
+        }
+
         if (request.HasIfVersion)
         {
             if (specs.Count != 1)

@@ -109,7 +109,26 @@ internal static class ComponentCommands
             return Reply.Conflict($"component {write.Name} has data that it would not find again, because {(spec.Parts.Count > 0 ? "parts keep theirs in folders of their own" : "parts kept it in folders of their own")}. Apply it under another name, stop both, and copy the data to where the new one has it; 'pryvd component render' names the folders");
         }
 
-        version = old is { Deleting: false } && old.SpecJson == write.SpecJson ? old.Version : PutNew(draft, old, spec, write.SpecJson, write.Returns).Version;
+        if (write.DataOfVersion > 0)
+        {
+            if (draft.State.Running.Versions.Find(write.Name, write.DataOfVersion) is not { } target)
+            {
+                return Reply.NotFound($"version {write.DataOfVersion} of {write.Name} is not in the history");
+            }
+
+            // This is always a new version, so that callers can wait until every instance has it.
+            DataRollbackDrafts.RequireReturn(draft, target, isAutomatic: false);
+            version = PutNew(draft, old, spec, write.SpecJson, isReturn: true).Version;
+            return null;
+        }
+
+        var component = old is { Deleting: false } && old.SpecJson == write.SpecJson ? old : PutNew(draft, old, spec, write.SpecJson, write.Returns);
+        if (write.Returns && old is { Deleting: false })
+        {
+            DataRollbackDrafts.WaiveReturn(draft, component);
+        }
+
+        version = component.Version;
         return null;
     }
 
@@ -209,7 +228,7 @@ internal static class ComponentCommands
     }
 
     /// <summary>What runs at set times runs now when it is restarted between two of them.</summary>
-    private static bool CanRestart(Component component, Assignment item) => item.Wanted || (item.Spec.Schedule is not null && !component.Stopped);
+    private static bool CanRestart(Component component, Assignment item) => item.Wanted || (item.Spec.Schedule is not null && !component.Stopped && !item.Rollback.BlocksStart);
 
     private static void Restart(Draft draft, Assignment item)
     {

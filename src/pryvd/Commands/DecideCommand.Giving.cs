@@ -29,7 +29,7 @@ internal static partial class DecideCommand
             Node = id,
             Generation = draft.Index.Value,
             ArrivalGeneration = 0,
-            Wanted = !component.Stopped && old.Spec.Schedule is null,
+            Wanted = !component.Stopped && old.Spec.Schedule is null && !old.Rollback.BlocksStart,
             HomeMade = true,
             HomeJob = job,
             HomeFrom = 0,

@@ -22,6 +22,7 @@ internal static partial class DecideCommand
     public const string AwaitAction = "await";
     public const string PortsAction = "ports";
     public const string StandbyAction = "standby";
+    public const string CopyKeptAction = "copy_kept";
 
     public static CommandReply Apply(Draft draft, Decide command)
     {
@@ -80,6 +81,10 @@ internal static partial class DecideCommand
             (AwaitAction, _, { Role: InstanceRole.Primary } held) when draft.State.Cluster!.ClusterVersion >= CommandVersions.Third => Await(draft, decision, held),
             (PortsAction, { } wanted, { } held) when draft.State.Cluster!.ClusterVersion >= CommandVersions.Fourth => GivePorts(draft, decision, wanted, held),
             (StandbyAction, _, { } held) when draft.State.Cluster!.ClusterVersion >= CommandVersions.Fourth => Keep(draft, decision, held),
+            (CopyKeptAction, { } wanted, { } held) when DataRollbacks.AreRecorded(draft.State) =>
+                DataRollbackDrafts.RecordCopy(draft, decision, wanted, held),
+            (JobDecision.DataReturned, { } wanted, { } held) when job > 0 && DataRollbacks.AreRecorded(draft.State) =>
+                DataRollbackDrafts.RecordReturn(draft, wanted, held),
             ("place" or "update" or "start" or "stop" or "remove", _, _) => $"{instance} has no assignment, or its component is gone",
             _ => $"'{Clip.To(decision.Action, 32)}' is no action; it is place, update, stop, start or remove",
         };
@@ -113,6 +118,12 @@ internal static partial class DecideCommand
         }
 
         var placed = ScheduledRuns.Placed(draft, Placed(draft, decision, component, old), old);
+
+        if (draft.State.Running.LeftHomes.GetValueOrDefault(instance) is { } leftHome && leftHome.Node == id)
+        {
+            var data = DataRollbacks.AfterPlacement(draft.State, component, leftHome.Rollback);
+            placed = data.BlocksStart ? placed with { Rollback = data, Wanted = false, HomeMade = true } : placed with { Rollback = data };
+        }
 
         // The old status belongs to another generation.
         draft.RemoveStatus(instance);
@@ -178,8 +189,14 @@ internal static partial class DecideCommand
             return $"the update of {component.Name} is paused";
         }
 
+        if (old.Rollback.ReturnTo > 0)
+        {
+            return $"{old.Instance} must get its data from before the update first";
+        }
+
         var next = old with
         {
+            Rollback = DataRollbacks.AfterUpdate(draft.State, component, old),
             SpecVersion = component.Version,
             RunVersion = component.RunVersion,
             Unchanged = component.RunVersion == old.RunVersion ? old.Unchanged
@@ -195,6 +212,12 @@ internal static partial class DecideCommand
             RestartsChanged = old.RestartsChanged && (component.RunVersion == old.RunVersion || old.Restart >= component.RestartFrom),
             Ports = Numbers(decision.Ports),
         };
+        if (next.Rollback.BlocksStart)
+        {
+            // All parts stop, so that the pre-update copy has every write of the previous version.
+            next = next with { Wanted = false, Unchanged = Assignment.NoParts };
+        }
+
         draft.Change(old, WithReason(ScheduledRuns.Updated(draft, old, next), decision), "instance.updated");
         return null;
     }
@@ -215,6 +238,11 @@ internal static partial class DecideCommand
         if ((NotRunning(component, old.Instance) ?? (old.Wanted ? $"{old.Instance} is wanted already" : null)) is { } problem)
         {
             return problem;
+        }
+
+        if (old.Rollback.BlocksStart)
+        {
+            return $"the data of {old.Instance} must be copied or brought back first";
         }
 
         draft.Change(old, WithReason(ScheduledRuns.Started(draft, old) with { Release = old.RunVersion == component.RunVersion ? Release(draft, component, old.Instance) : 0 }, decision), "instance.started");
@@ -274,10 +302,16 @@ internal static partial class DecideCommand
             return;
         }
 
-        draft.Put(Tables.LeftHomes, new LeftHome(old.Instance, old.Node, draft.Index, old.HomeJob, old.Role == InstanceRole.Primary, old.HomeFrom));
+        var home = new LeftHome(old.Instance, old.Node, draft.Index, old.HomeJob, old.Role == InstanceRole.Primary, old.HomeFrom);
+        if (DataRollbacks.AreRecorded(draft.State))
+        {
+            home = home with { Rollback = old.Rollback with { DataVersion = DataRollbacks.DataVersionOf(old) } };
+        }
+
+        draft.Put(Tables.LeftHomes, home);
         if (draft.State.Running.LeftHomes.Count > Limits.LeftHomes)
         {
-            draft.Remove(Tables.LeftHomes, draft.State.Running.LeftHomes.Values.MinBy(home => home.Since));
+            draft.Remove(Tables.LeftHomes, draft.State.Running.LeftHomes.Values.MinBy(left => left.Since));
         }
     }
 

@@ -83,6 +83,12 @@ internal static class UpdateSteps
         }
 
         draft.Settle(component, VersionFate.Failed, reason);
+        if (DataRollbacks.AreRecorded(draft.State) && component.Spec.Updating.BringsDataBack
+            && DataRollbackDrafts.RequireReturn(draft, former, isAutomatic: true) is { } sinceMs)
+        {
+            reason = $"{reason.TrimEnd('.')}. The data is rolled back: writes to the new version since {ClusterTimeText.Format(sinceMs)} are set aside";
+        }
+
         var back = ComponentCommands.PutNew(draft, component, former.Spec, former.SpecJson, isReturn: true);
 
         // What comes back is never tried out, also where it runs the same as what failed. Else two versions could take turns.

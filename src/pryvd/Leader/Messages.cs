@@ -16,9 +16,10 @@ internal static class Messages
             ComponentVersion = decision.ComponentVersion,
             AssignmentChanged = decision.AssignmentChanged.Value,
             NodeChanged = decision.NodeChanged.Value,
+            CopyMomentMs = decision.CopyMomentMs,
             PrimaryChanged = decision.Primary?.Changed.Value ?? 0,
         };
-        message.NodeId = decision.Action is DecisionAction.Place or DecisionAction.Standby ? decision.Node.Value : "";
+        message.NodeId = decision.Action is DecisionAction.Place or DecisionAction.Standby or DecisionAction.CopyKept ? decision.Node.Value : "";
         foreach (var (name, number) in decision.Ports)
         {
             message.Ports.Add(name, number);
@@ -38,6 +39,7 @@ internal static class Messages
 
     public static string Word(DecisionAction action) => action switch
     {
+        DecisionAction.CopyKept => "copy_kept",
         DecisionAction.InSync => "in_sync",
         DecisionAction.OutOfSync => "out_of_sync",
         _ => action.ToString().ToLowerInvariant(),

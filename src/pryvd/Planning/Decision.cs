@@ -35,6 +35,9 @@ public enum DecisionAction
 
     /// <summary>Another node keeps its standby, or none does any more.</summary>
     Standby,
+
+    /// <summary>Its pre-update copy exists, so the new version may start.</summary>
+    CopyKept,
 }
 
 /// <summary>One change of one instance, specific enough to be carried out without another decision. It names the versions of the records from which it was made (O4, O5).</summary>
@@ -61,6 +64,9 @@ public sealed record Decision
 
     /// <summary>For place and standby.</summary>
     public LogIndex NodeChanged { get; init; } = LogIndex.Zero;
+
+    /// <summary>For copy kept: the time of the copy.</summary>
+    public long CopyMomentMs { get; init; }
 
     /// <summary>For promote and what is said of followers: the primary; null for none.</summary>
     public Assignment? Primary { get; init; }

@@ -96,6 +96,16 @@ internal sealed class PlanDraft
         }
     }
 
+    /// <summary>Records the pre-update copy on the standby node, unless the plan has another decision on the instance.</summary>
+    public void RecordCopy(Sorted item, NodeId node, long momentMs)
+    {
+        if (!_decisions.Exists(decision => decision.Instance == item.Instance))
+        {
+            Decide(item with { Bucket = Bucket.Keep }, DecisionAction.CopyKept, $"node {Input.NameOf(node)} has a copy of its data");
+            _decisions[^1] = _decisions[^1] with { Node = node, CopyMomentMs = momentMs };
+        }
+    }
+
     /// <summary>Something is looked at again soon, though nothing waits for it.</summary>
     public void Watch() => _isWatching = true;
 

@@ -21,6 +21,7 @@ public static class Planner
         GivenPorts.Replace(draft);
         Restart(draft);
         Start(draft);
+        DataGates.RecordCopies(draft);
         Syncing.Plan(draft);
         StandbyPlaces.Plan(draft);
         Wait(draft);
@@ -98,7 +99,7 @@ public static class Planner
 
     private static void Start(PlanDraft draft)
     {
-        foreach (var item in draft.In(Bucket.Start).Where(item => !draft.AwaitsRelease(item)))
+        foreach (var item in draft.In(Bucket.Start).Where(item => DataGates.AllowsStart(draft, item) && !draft.AwaitsRelease(item)))
         {
             draft.Decide(item, DecisionAction.Start, item.Why);
         }

@@ -1,3 +1,4 @@
+using Pryvd.Commands;
 using Pryvd.Model.Components;
 using Pryvd.Operations;
 
@@ -22,6 +23,7 @@ internal static class RollingUpdate
             return;
         }
 
+        outdated.RemoveAll(item => !DataGates.AllowsUpdate(draft, item));
         foreach (var item in outdated.Where(item => !item.Assignment!.Wanted))
         {
             UpdateStopped(draft, item);
@@ -56,7 +58,7 @@ internal static class RollingUpdate
     private static void Go(PlanDraft draft, Component component, IReadOnlyList<Sorted> instances, List<Sorted> running)
     {
         var isOfChecks = running.Any(item => item.Assignment!.RunVersion == component.RunVersion) || (running.Count == 0 && component.RunVersion != component.Version);
-        var trials = instances.Except(running).Select(item => Trial.Of(draft, item, isOfChecks)).OfType<Trial>().ToList();
+        var trials = instances.Except(running).Select(item => DataGates.TrialOf(draft.Input, item) ?? Trial.Of(draft, item, isOfChecks)).OfType<Trial>().ToList();
         if (running.Count == 0 && trials.Count == 0)
         {
             // All of it is stopped, or away.
@@ -70,7 +72,7 @@ internal static class RollingUpdate
         }
 
         // The leader plans again soon only while something waits. So trials are listed even if more instances could be updated.
-        trials.Where(trial => trial.Result != TrialResult.Passed && component.Update.Stage != UpdateStage.None).ToList().ForEach(trial => draft.Wait(trial.Item with { ByTime = trial.ByTime }, trial.Why));
+        trials.Where(trial => trial.Result != TrialResult.Passed && trial.Item.Assignment!.Wanted && component.Update.Stage != UpdateStage.None).ToList().ForEach(trial => draft.Wait(trial.Item with { ByTime = trial.ByTime }, trial.Why));
         if (gate.Free == 0)
         {
             return;
@@ -103,8 +105,9 @@ internal static class RollingUpdate
         return updated.Count;
     }
 
-    /// <summary>It was stopped for its update, and is about to run again.</summary>
-    private static bool IsOnItsWay(Sorted item) => item is { Bucket: Bucket.Update or Bucket.Start, Assignment.Wanted: false };
+    /// <summary>It was stopped for its update, and is about to run again, or its data is about to come back.</summary>
+    private static bool IsOnItsWay(Sorted item) => item is { Bucket: Bucket.Update or Bucket.Start, Assignment.Wanted: false }
+        or { Bucket: Bucket.Update, Assignment.Rollback.ReturnTo: > 0 };
 
     /// <summary>
     /// Instances whose process stays the same get the new spec at once, since nothing has to stop. Changed checks go one by one: a wrong one would stop all instances.
@@ -188,6 +191,12 @@ internal static class RollingUpdate
     private static string? AwaitedData(PlanDraft draft, Sorted item)
     {
         var (held, copy) = (item.Assignment!, draft.Input.StandbyOf(item.Assignment!));
+        if (DataRollbacks.AreRecorded(draft.Input.State) && !DataReturns.IsDue(draft.Input.State, item.Component, held, copy))
+        {
+            return DataGates.StopDelay(draft.Input, item.Component, held);
+        }
+
+        // Until 0.6: the rest is for clusters with nodes of 0.4.
         return Standbys.AreKept(item.Component, held) && copy?.Kept?.Version != item.Component.Version
             ? $"first a copy of its data is kept, which can come back{(held.Standby is null ? "; no other node keeps a standby of it yet" : copy is { Problem.Length: > 0 } ? $": {copy.Problem}" : "")}"
             : !DataReturns.IsDue(draft.Input.State, item.Component, held, copy) ? null

@@ -23,7 +23,7 @@ internal sealed class StandbyBook
     public void Remove(InstanceId instance) => _all.TryRemove(instance, out _);
 
     /// <summary>Asks for rounds without a pause, whether something has changed or not. After two of them nothing of the standby is older.</summary>
-    public void Ask(InstanceId instance, int rounds) => _asked[instance] = rounds;
+    public void Ask(InstanceId instance, int rounds) => _asked.AddOrUpdate(instance, rounds, (_, pending) => Math.Max(pending, rounds));
 
     public bool IsAsked(InstanceId instance) => _asked.GetValueOrDefault(instance) > 0;
 

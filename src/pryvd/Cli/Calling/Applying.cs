@@ -69,7 +69,7 @@ internal sealed class Applying(Call call, ComponentFiles given, FormerVersion? f
     private async Task Ask(PlanComponentsReply plan)
     {
         Show(ComponentText.Lines(plan).Concat(given.Secrets.Lines));
-        if (ComponentText.Changes(plan) || given.Secrets.Values.Count > 0)
+        if (ComponentText.Changes(plan) || plan.ReturnsData || given.Secrets.Values.Count > 0)
         {
             await Question.Confirm(call, yes: false, "The cluster will make these changes.");
         }

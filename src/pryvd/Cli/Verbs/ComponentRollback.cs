@@ -25,10 +25,14 @@ internal static class ComponentRollback
             var history = await Versions.Read(call, component, new ReadMode());
             var version = call.Value(to) ?? (history.RollbackTo > 0 ? history.RollbackTo : throw CliException.Failed(
                 $"There is no earlier version of {Visible.Of(component)} to go back to.", $"'pryvd component history {Visible.Of(component)}' shows what is kept"));
-            var kept = call.Value(data) ? await KeptAsync(call, component, version, call.Value(yes)) : [];
+            var former = new FormerVersion { Component = component, Version = version };
+            former.WithData = call.Value(data) && await ClusterReturnsDataAsync(call, component, version);
+
+            // Until 0.6: while a node is older than 0.5, this command starts the restores itself.
+            var kept = call.Value(data) && !former.WithData ? await KeptAsync(call, component, version, call.Value(yes)) : [];
 
             // The former version may fail with the newer data, so it is not waited for before it has its own again.
-            await new Applying(call, ComponentFiles.None, new FormerVersion { Component = component, Version = version }).Run(call.Value(yes), call.Value(detach) || kept.Count > 0, ifVersion: null);
+            await new Applying(call, ComponentFiles.None, former).Run(call.Value(yes), call.Value(detach) || kept.Count > 0, ifVersion: null);
             var code = ExitCode.Done;
             foreach (var instance in kept)
             {
@@ -43,6 +47,13 @@ internal static class ComponentRollback
 
             return code;
         });
+    }
+
+    private static async Task<bool> ClusterReturnsDataAsync(Call call, string component, long version)
+    {
+        var request = new PlanComponentsRequest { Former = new FormerVersion { Component = component, Version = version, WithData = true } };
+        var plan = await call.Read(options => call.Daemon.Components.PlanComponentsAsync(request, options));
+        return plan.ReturnsData;
     }
 
     /// <summary>The instances whose data from before the update is kept, once somebody has agreed.</summary>

@@ -84,6 +84,8 @@ public sealed record Assignment
     /// <summary>The node that keeps its standby; null for none. It is never the home.</summary>
     public NodeId? Standby { get; init; }
 
+    public RollbackData Rollback { get; init; } = RollbackData.None;
+
     /// <summary>Raised to ask for a restart; the agent restarts when it has started with a lower one.</summary>
     public required long Restart { get; init; }
 

@@ -7,4 +7,7 @@ namespace Pryvd.Model.Components;
 /// <param name="Job">As <see cref="Assignment.HomeJob"/>.</param>
 /// <param name="WasPrimary">Whether it was the copy that had all.</param>
 /// <param name="From">As <see cref="Assignment.HomeFrom"/>.</param>
-public sealed record LeftHome(InstanceId Instance, NodeId Node, LogIndex Since, long Job = 0, bool WasPrimary = false, long From = 0);
+public sealed record LeftHome(InstanceId Instance, NodeId Node, LogIndex Since, long Job = 0, bool WasPrimary = false, long From = 0)
+{
+    public RollbackData Rollback { get; init; } = RollbackData.None;
+}

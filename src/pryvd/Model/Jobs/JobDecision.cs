@@ -21,6 +21,9 @@ public sealed record JobDecision(InstanceId Instance, string Action, string Reas
     /// <summary>Another node has its home from now on, with all its data. Only a job can say so.</summary>
     public const string Move = "move";
 
+    /// <summary>The data from before an update, or a backup, has replaced the data that a rollback was waiting to replace.</summary>
+    public const string DataReturned = "data_returned";
+
     /// <summary>For a move: who gets it.</summary>
     public NodeId Node { get; init; }
 

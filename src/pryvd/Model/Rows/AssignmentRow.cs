@@ -38,6 +38,7 @@ public static class AssignmentRow
         SeenMs = row.OptionalNumber("seen_ms"),
         Runs = row.Has("runs") ? row.Objects("runs", run => new PastRun(run.Number("start_ms"), run.Number("end_ms"), run.OptionalText("failure"))) : [],
         Standby = row.Has("standby") ? new NodeId(row.Text("standby")) : null,
+        Rollback = RollbackDataRow.Read(row),
         Reason = row.Text("reason"),
         Changed = row.Index("changed"),
     });
@@ -74,6 +75,7 @@ public static class AssignmentRow
         .OptionalNumber("restarts_changed", item.RestartsChanged ? 1 : 0)
         .Unchanged(item.Unchanged)
         .OptionalText("standby", item.Standby?.Value)
+        .Rollback(item.Rollback)
         .OptionalText("role", item.Role == InstanceRole.Alone ? null : item.Role.Word())
         .Text("reason", item.Reason);
 

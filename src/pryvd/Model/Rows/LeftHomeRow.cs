@@ -12,8 +12,12 @@ public static class LeftHomeRow
         .OptionalNumber("job", item.Job)
         .OptionalNumber("primary", item.WasPrimary ? 1 : 0)
         .OptionalNumber("home_from", item.From)
+        .Rollback(item.Rollback)
         .End();
 
     public static LeftHome Read(string key, string json) => RowReader.Read(key, json, row =>
-        new LeftHome(row.Instance(), new NodeId(row.Text("node")), row.Index("since"), row.OptionalNumber("job"), row.OptionalNumber("primary") == 1, row.OptionalNumber("home_from")));
+        new LeftHome(row.Instance(), new NodeId(row.Text("node")), row.Index("since"), row.OptionalNumber("job"), row.OptionalNumber("primary") == 1, row.OptionalNumber("home_from"))
+        {
+            Rollback = RollbackDataRow.Read(row),
+        });
 }

@@ -34,6 +34,12 @@ public static class RestoreJob
     /// <summary>Hooks that have run with the data.</summary>
     private const string Ran = "ran";
 
+    /// <summary>The time of the pre-update copy, in cluster time.</summary>
+    private const string CopyMs = "copy_ms";
+
+    /// <summary>Set when the job has replaced the data for a rollback. The newer data is not put back after that.</summary>
+    private const string RolledBack = "rolled_back";
+
     private const long MsOfHour = 3_600_000;
 
     private static readonly TimeSpan ShortPatience = TimeSpan.FromSeconds(30);
@@ -43,7 +49,7 @@ public static class RestoreJob
     [
         new("fetch", Fetch, WorkStep.Stop),
         new("stop", Stop, Holds: true),
-        new("put", (job, input) => Put(job, input, Restored), IsFinal: true, Holds: true),
+        new("put", (job, input) => WithRollback(job, input, Put(job, input, Restored)), IsFinal: true, Holds: true),
         new("start", Start, IsFinal: true, HoldsOthers: true),
         new("follow", Follow, IsFinal: true, HoldsOthers: true),
 
@@ -81,12 +87,13 @@ public static class RestoreJob
         var name = NodeOf(input, held);
         if (job.Work is not { } work)
         {
-            if (job[Copy] == Kept && held.Standby is { } keeper && !input.Hears(keeper))
+            var kept = DataReturns.CopyOf(held, input.StandbyOf(held));
+            if (job[Copy] == Kept && (kept?.Node ?? held.Standby) is { } keeper && !input.Hears(keeper))
             {
                 return input.Waited > ShortPatience ? StepResult.TakeBack($"the node that keeps the standby of {held.Instance} does not answer, and may have {NameOf(job)}") : StepResult.Wait($"looks for {NameOf(job)} of {held.Instance}");
             }
 
-            var copy = job[Copy] == Kept ? $"{input.StandbyOf(held)?.Kept?.MomentMs ?? 0} {Kept}" : job[Copy];
+            var copy = job[Copy] == Kept ? $"{kept?.MomentMs ?? 0} {Kept}" : job[Copy];
             return StepResult.Wait($"fetches {NameOf(job)} of {held.Instance} to {name}") with
             {
                 Job = job with { Work = new JobWork { Node = held.Node, Action = JobWork.Fetch, Command = $"{held.Instance} {copy}" } },
@@ -95,7 +102,10 @@ public static class RestoreJob
 
         return input.ResultOf(work) switch
         {
-            { State: WorkState.Done } result => StepResult.Done($"{NameOf(job)} of {held.Instance} is whole: {result.Detail}") with { Job = job with { Work = null } },
+            { State: WorkState.Done } result => StepResult.Done($"{NameOf(job)} of {held.Instance} is whole: {result.Detail}") with
+            {
+                Job = job.With(CopyMs, job[Copy] == Kept ? $"{MomentOf(job)}" : "") with { Work = null },
+            },
             { State: WorkState.Failed or WorkState.Lost } failed => StepResult.TakeBack($"{NameOf(job)} of {held.Instance} cannot be used, and nothing was changed: {failed.Detail}"),
             _ => StepResult.Wait(job.Message),
         };
@@ -131,6 +141,32 @@ public static class RestoreJob
             _ => StepResult.Wait(job.Message),
         };
     });
+
+    /// <summary>Adds to a successful put what it means for a rollback of the data.</summary>
+    private static StepResult WithRollback(Job job, StepInput input, StepResult put)
+    {
+        if (put is not { Turn: StepTurn.Done, Then: null, Job: { } next })
+        {
+            return put;
+        }
+
+        var assignment = input.State.Running.Assignments.Find(MoveJob.InstanceOf(job))!;
+        if (long.TryParse(job[CopyMs], CultureInfo.InvariantCulture, out var copyMs))
+        {
+            var stoppedMs = Math.Max(copyMs, StandbySchedule.StoppedAtMs(input.State, assignment) ?? input.NowMs);
+            var interval = $"Writes from {ClusterTimeText.Format(copyMs)} to {ClusterTimeText.Format(stoppedMs)} are only in the former data";
+            next = next.With(Notice, next[Notice].Length == 0 ? interval : $"{interval}. {next[Notice]}");
+        }
+
+        var endsRollback = assignment.Rollback.ReturnTo > 0 || (job[Copy] == Kept && assignment.Rollback.Copy is not null);
+        if (!endsRollback)
+        {
+            return put with { Job = next };
+        }
+
+        var returned = input.Wish(assignment, JobDecision.DataReturned, $"job {job.Id} has rolled its data back");
+        return put with { Job = next.With(RolledBack, "yes"), Instances = [returned, .. put.Instances] };
+    }
 
     private static StepResult Start(Job job, StepInput input) => With(job, input, held =>
     {
@@ -176,7 +212,9 @@ public static class RestoreJob
     private static IEnumerable<string> HooksOf(ComponentSpec spec) => new[] { HookNames.CheckRestore, HookNames.Thaw }
         .Where(hook => spec.Hooks.ContainsKey(hook) && !RunOnce.IsOf(spec) && (hook == HookNames.Thaw || spec.Programs.Any(program => program.Image is not null && (spec.Parts.Count == 0 || program.Name == spec.Hooks[hook].Part))));
 
-    private static StepResult GoBack(Job job, string why) => StepResult.Done() with { Job = (job with { Work = null }).With(Why, why), Then = "stop-again" };
+    private static StepResult GoBack(Job job, string why) => job[RolledBack].Length > 0
+        ? new StepResult(StepTurn.Fail, $"the data was rolled back, but {why}. {job[Notice]}")
+        : StepResult.Done() with { Job = (job with { Work = null }).With(Why, why), Then = "stop-again" };
 
     /// <summary>A follower that went on with newer data than its primary could take over with that, or could not follow at all. It stays stopped until its data is put aside.</summary>
     private static StepResult Follow(Job job, StepInput input)

@@ -12,22 +12,74 @@ namespace Pryvd.Operations;
 public static class DataReturns
 {
     private const string Failed = "failed_version";
+    private const string ForVersion = "for_version";
 
     /// <summary>After a job that could not bring it, for instance because a disk was full.</summary>
     private const long RetryMs = 600_000;
 
-    /// <summary>Whether the data of an instance is still to come back.</summary>
+    /// <summary>Until 0.6: whether data is still to come back after a rollback that was decided while a node had 0.4.</summary>
     /// <param name="state">Of the cluster.</param>
     /// <param name="component">To whose former version it goes back.</param>
     /// <param name="held">The instance.</param>
     /// <param name="copy">What its standby is like.</param>
     public static bool IsDue(ClusterState state, Component component, Assignment held, StandbyCopy? copy) =>
-        component.Update.Failed is > 0 and var failed && held is { Wanted: true, Spec.Updating.BringsDataBack: true } && held.SpecVersion == failed
+        held.Rollback == RollbackData.None && component.Update.Failed is > 0 and var failed && held is { Wanted: true, Spec.Updating.BringsDataBack: true } && held.SpecVersion == failed
         && copy?.Kept is { } kept && kept.Version <= failed && state.Running.Versions.Find(component.Name, kept.Version) is not { Fate: VersionFate.Ran }
         && !JobsOf(state, held).Any(job => job[Failed] == Text(failed) && job.State is JobState.Done or JobState.Cancelled);
 
     /// <summary>The jobs that begin now.</summary>
     public static IEnumerable<Job> Due(ClusterState state, Func<Assignment, StandbyCopy?> copyOf, long nowMs) =>
+        RecordedDue(state, copyOf, nowMs).Concat(UnrecordedDue(state, copyOf, nowMs));
+
+    /// <summary>The node and time of the copy from before the update; null if none is known.</summary>
+    /// <param name="reported">What nodes report. It is used for a copy that was made while a node had 0.4.</param>
+    public static (NodeId Node, long MomentMs)? CopyOf(Assignment assignment, StandbyCopy? reported)
+    {
+        if (assignment.Rollback.Copy is { } copy)
+        {
+            return copy.FirstVersion > assignment.Rollback.ReturnTo ? (copy.Node, copy.MomentMs) : null;
+        }
+
+        return reported?.Kept is { } kept && kept.Version > assignment.Rollback.ReturnTo
+            ? (assignment.Standby ?? assignment.Node, kept.MomentMs)
+            : null;
+    }
+
+    /// <summary>Why the copy cannot be brought back now; null if it can.</summary>
+    public static string? Obstacle(ClusterState state, Assignment assignment, StandbyCopy? reported)
+    {
+        if (CopyOf(assignment, reported) is not { } copy)
+        {
+            return "there is no copy from before the update";
+        }
+
+        var node = state.Nodes.Find(copy.Node);
+        return node is { IsGone: false, IsSilent: false } ? null : $"node {node?.Name ?? copy.Node.Value}, which has the copy, is down";
+    }
+
+    /// <summary>The last job that failed to bring the data back for the present version, or was cancelled.</summary>
+    public static Job? LastFailure(ClusterState state, Component component, Assignment assignment) =>
+        JobsOf(state, assignment).LastOrDefault() is { State: JobState.Failed or JobState.Cancelled } job
+        && job[ForVersion] == Text(component.Version) ? job : null;
+
+    private static IEnumerable<Job> RecordedDue(ClusterState state, Func<Assignment, StandbyCopy?> copyOf, long nowMs)
+    {
+        foreach (var assignment in state.Running.Assignments.All.Where(item => item.Rollback.ReturnTo > 0))
+        {
+            var component = state.Running.Components[assignment.Instance.Component];
+            var isWanted = component is { Deleting: false, Update.IsPaused: false } && component.Spec.Has(assignment.Instance);
+            var isPossible = state.Nodes.Find(assignment.Node) is { IsGone: false, IsSilent: false }
+                && JobRules.OpenJobOn(state, assignment.Instance) is null
+                && Obstacle(state, assignment, copyOf(assignment)) is null;
+            var retryAtMs = LastFailure(state, component, assignment) is { } failure ? state.PastMs(failure.ChangedMs) + RetryMs : 0;
+            if (isWanted && isPossible && nowMs >= retryAtMs)
+            {
+                yield return RestoreJob.Of([assignment.Instance], RestoreJob.Kept, isTest: false).With(ForVersion, Text(component.Version));
+            }
+        }
+    }
+
+    private static IEnumerable<Job> UnrecordedDue(ClusterState state, Func<Assignment, StandbyCopy?> copyOf, long nowMs) =>
         from component in state.Running.Components.Values
         where component.Update.Failed > 0 && !component.Deleting
         from held in state.Running.Assignments.Of(component.Name)

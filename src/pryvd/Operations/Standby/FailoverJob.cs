@@ -21,6 +21,9 @@ public static class FailoverJob
     /// <summary>Whether the node said that the data is lost. It says no more of it once the job has stopped the instance.</summary>
     private const string Lost = "lost";
 
+    /// <summary>When a clean shutdown stopped the instance; absent if its node failed.</summary>
+    private const string ShutdownMs = "shutdown_ms";
+
     private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(5);
 
     public static readonly JobKind Kind = new(Name, [new("check", Check), new("take", Take, WorkStep.End, Holds: true), new("start", Start, IsFinal: true)]);
@@ -89,7 +92,11 @@ public static class FailoverJob
 
         if (held.Wanted)
         {
-            return StepResult.Wait($"{held.Instance} leaves {job[Job.From]}") with { Instances = [input.Wish(held, JobDecision.Stop, $"job {job.Id} lets it go on with its standby on node {keeper.Name}")] };
+            return StepResult.Wait($"{held.Instance} leaves {job[Job.From]}") with
+            {
+                Job = job.With(ShutdownMs, $"{CleanShutdown.StoppedAtMs(input.State, held)}"),
+                Instances = [input.Wish(held, JobDecision.Stop, $"job {job.Id} lets it go on with its standby on node {keeper.Name}")],
+            };
         }
 
         if (!input.HasEnded(held) && !input.HasStopped(held))
@@ -123,7 +130,7 @@ public static class FailoverJob
         return StepResult.Done($"{held.Instance} starts on {keeper.Name} {DataOf(next)}") with
         {
             Job = next,
-            Instances = [input.Wish(held, JobDecision.Move, $"went on with its standby by job {job.Id}, {DataOf(next)}") with { Node = keeper.Id, Ports = destination.Ports, NodeChanged = keeper.Changed }],
+            Instances = [input.Wish(held, JobDecision.Move, $"went on with its standby by job {job.Id}, {DataOf(next)}. {LostWrites(next)}") with { Node = keeper.Id, Ports = destination.Ports, NodeChanged = keeper.Changed }],
         };
     }
 
@@ -136,7 +143,7 @@ public static class FailoverJob
         }
 
         var status = input.State.Running.StatusOf(held);
-        var former = $"What {job[Job.From]} had is put aside there when it comes back, in homes/{instance}.moved-{job.Id}";
+        var former = $"{LostWrites(job)}. What {job[Job.From]} had is put aside there when it comes back, in homes/{instance}.moved-{job.Id}";
         return !held.Wanted ? StepResult.Done($"{instance} is on {job[To]} {DataOf(job)}, and does not run now. {former}")
             : input.State.Running.IsServing(held) || RunOnce.IsDone(held, status) ? StepResult.Done($"{instance} runs on {job[To]} {DataOf(job)}. {former}")
             : status?.State is InstanceState.CrashLoop or InstanceState.DataLost || input.Waited > StartPatience ? Fail($"{instance} is on {job[To]} {DataOf(job)}, but does not run well there: {status?.Detail ?? "its node says nothing"}. {former}")
@@ -147,6 +154,19 @@ public static class FailoverJob
         CultureInfo.InvariantCulture, $"with its data of {DateTimeOffset.FromUnixTimeMilliseconds(Number(job[Moment])):yyyy-MM-dd HH:mm:ss} UTC, {Age.Of(Number(job[AgeMs]))} old");
 
     private static long Number(string text) => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
+
+    /// <summary>The interval ends at the shutdown. After a failure only its upper bound is known, the time of the failover.</summary>
+    private static string LostWrites(Job job)
+    {
+        var (fromMs, shutdownMs) = (Number(job[Moment]), Number(job[ShutdownMs]));
+        if (shutdownMs > 0 && fromMs >= shutdownMs)
+        {
+            return "No write is lost";
+        }
+
+        var toMs = shutdownMs > 0 ? shutdownMs : fromMs + Number(job[AgeMs]);
+        return $"Writes between {ClusterTimeText.Format(fromMs)} and {ClusterTimeText.Format(toMs)} are lost";
+    }
 
     private static StepResult Fail(string message) => new(StepTurn.Fail, message);
 }

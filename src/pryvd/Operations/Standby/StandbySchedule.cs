@@ -1,3 +1,4 @@
+using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -28,6 +29,46 @@ public static class StandbySchedule
     /// <summary>When the instance was recorded as stopped, in cluster time; null if it may be running.</summary>
     public static long? StoppedAtMs(ClusterState state, Assignment assignment) =>
         state.Running.StatusOf(assignment) is { State: InstanceState.Stopped } status ? state.PastMs(status.SinceMs) : null;
+
+    /// <summary>
+    /// The version for which the next complete round is kept as the pre-update copy; null if none is wanted now. The caller
+    /// passes the state from before that round.
+    /// </summary>
+    public static long? VersionToKeep(ClusterState state, Assignment assignment, KeptCopy? kept)
+    {
+        if (state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is not { } component
+            || kept?.Version == component.Version)
+        {
+            return null;
+        }
+
+        if (!DataRollbacks.AreRecorded(state))
+        {
+            return Standbys.AreKept(component, assignment) ? component.Version : null;
+        }
+
+        // The version in the status shows that the node has obeyed this stop, and not an earlier one.
+        var hasStopped = state.Running.StatusOf(assignment) is { State: InstanceState.Stopped } status
+            && status.SpecVersion == assignment.RunVersion;
+        return hasStopped && DataRollbacks.AwaitsCopy(component, assignment) ? component.Version : null;
+    }
+
+    /// <summary>Whether an update is waiting for the next round.</summary>
+    public static bool IsAwaitedByUpdate(ClusterState state, Assignment assignment, StandbyCopy? standby)
+    {
+        if (VersionToKeep(state, assignment, standby?.Kept) is not null)
+        {
+            return true;
+        }
+
+        return state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { } component
+            && DataRollbacks.AwaitsCatchUp(state, component, assignment, standby);
+    }
+
+    /// <summary>Whether a new pre-update copy replaces the previous one. Until 0.6 the standby node may have to decide that.</summary>
+    public static bool ReplacesKeptCopy(ClusterState state, Assignment assignment) =>
+        DataRollbacks.AreRecorded(state)
+        || state.Running.Versions.Find(assignment.Instance.Component, assignment.SpecVersion) is not { Fate: not VersionFate.Ran };
 
     /// <summary>How long the last pass of a round may take. Holding an instance that is not running delays nobody.</summary>
     public static TimeSpan MaxHold(ClusterState state, bool isRunning) =>

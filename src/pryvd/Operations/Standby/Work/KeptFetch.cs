@@ -38,7 +38,7 @@ internal sealed class KeptFetch(AgentParts parts)
             return $"from node {parts.Self.Name}";
         }
 
-        var keeper = (held.Standby is { } id ? parts.Session.Store.Read().State.Nodes.Find(id) : null) ?? throw new WorkException($"{held.Instance} has no standby");
+        var keeper = ((held.Rollback.Copy?.Node ?? held.Standby) is { } id ? parts.Session.Store.Read().State.Nodes.Find(id) : null) ?? throw new WorkException($"{held.Instance} has no standby");
         var source = new HomeSource(parts.Session, keeper, what => new Pryv.Internal.V1.StreamOpening { What = Prefix + what, Job = job.Id });
         using var progress = new CopyProgress(paths.LogsOf(JobWork.RunOf(job.Id)), TimeProvider.System);
 
@@ -59,7 +59,7 @@ internal sealed class KeptFetch(AgentParts parts)
     private static OfferedHome CopyOf(StreamAsk ask)
     {
         var self = ask.Parts.Self;
-        if (ask.Job.Kind != RestoreJob.Kind.Name || JobRules.InstanceOf(ask.Job.Subjects[0]) is not { } instance || ask.State.Running.Assignments.Find(instance) is not { } held || held.Node != ask.Caller || held.Standby != self.Node)
+        if (ask.Job.Kind != RestoreJob.Kind.Name || JobRules.InstanceOf(ask.Job.Subjects[0]) is not { } instance || ask.State.Running.Assignments.Find(instance) is not { } held || held.Node != ask.Caller || (held.Rollback.Copy?.Node ?? held.Standby) != self.Node)
         {
             throw Errors.Conflict($"Job {ask.Job.Id} brings nothing from node {self.Name} to node {ask.Caller}.");
         }

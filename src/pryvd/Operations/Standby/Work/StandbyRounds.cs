@@ -7,6 +7,7 @@ using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
+using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -110,7 +111,7 @@ internal sealed class StandbyRounds(AgentParts parts)
     private DueRound? DueRoundOf(ClusterState state, Assignment held)
     {
         var copy = parts.Standbys.Find(held.Instance);
-        var isUrgent = parts.Standbys.IsAsked(held.Instance) || (ToKeepBefore(state, held) is { } version && copy?.Kept?.Version != version);
+        var isUrgent = parts.Standbys.IsAsked(held.Instance) || StandbySchedule.IsAwaitedByUpdate(state, held, copy);
         var interval = isUrgent ? Pace : TimeSpan.FromMilliseconds(Standbys.EachMs(state.Settings, held.Spec));
         if (interval == TimeSpan.Zero)
         {
@@ -144,10 +145,6 @@ internal sealed class StandbyRounds(AgentParts parts)
             }
         }
     }
-
-    /// <summary>The version before which a copy is kept; null for none.</summary>
-    private static long? ToKeepBefore(ClusterState state, Assignment held) =>
-        state.Running.Components.GetValueOrDefault(held.Instance.Component) is { } component && Standbys.AreKept(component, held) ? component.Version : null;
 
     /// <summary>What fails is tried again with the next round. Each problem is logged once.</summary>
     /// <param name="isLast">The home is shutting down, so it counts as dead, and no job will continue there.</param>
@@ -195,7 +192,8 @@ internal sealed class StandbyRounds(AgentParts parts)
             folder.Free();
         }
 
-        if (folder.Whole?.Kept is { } kept && parts.Session.Time.NowMs - kept.MomentMs > KeptFor.TotalMilliseconds && state.Running.Components.GetValueOrDefault(held.Instance.Component) is not { Update.Stage: not UpdateStage.None })
+        if (folder.Whole?.Kept is { } kept && parts.Session.Time.NowMs - kept.MomentMs > KeptFor.TotalMilliseconds && state.Running.Components.GetValueOrDefault(held.Instance.Component) is not { Update.Stage: not UpdateStage.None }
+            && !DataRollbacks.NeedsCopyOn(state, held.Instance, parts.Self.Node, parts.Session.Time.NowMs))
         {
             folder.KeepNothing();
         }
@@ -223,9 +221,12 @@ internal sealed class StandbyRounds(AgentParts parts)
             parts.Standbys.Answer(held.Instance);
         }
 
-        if (ToKeepBefore(state, held) is { } version && folder.Whole?.Kept?.Version != version)
+        if (StandbySchedule.VersionToKeep(state, held, parts.Standbys.Find(held.Instance)?.Kept) is { } version)
         {
-            folder.Keep(version, hasRun: state.Running.Versions.Find(held.Instance.Component, held.SpecVersion) is not { Fate: not VersionFate.Ran });
+            folder.Keep(version, hasRun: StandbySchedule.ReplacesKeptCopy(state, held));
+
+            // A failover uses up the complete tree. The next round makes that another tree than the kept one.
+            parts.Standbys.Ask(held.Instance, rounds: 1);
         }
     }
 

@@ -1,0 +1,77 @@
+using Pryvd.Commands;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Operations;
+using Pryvd.Planning;
+using Pryvd.Rpc;
+using FormerVersion = Pryv.V1.FormerVersion;
+
+namespace Pryvd.Api;
+
+/// <summary>What a plan says in advance about the data of components with <c>rollback: data</c>.</summary>
+internal static class DataRollbackPlans
+{
+    private const int MaxNamedInstances = 20;
+
+    /// <summary>Whether the request is a rollback with data that all nodes support.</summary>
+    public static bool ReturnsData(ClusterState state, FormerVersion? former) =>
+        former is { WithData: true } && CommandVersions.Behind(state, CommandVersions.Fifth) is null;
+
+    /// <summary>The cost of an update; null if it changes no program that has data.</summary>
+    public static string? UpdateNote(ClusterState state, ComponentSpec spec)
+    {
+        if (!spec.Updating.BringsDataBack || state.Running.Components.GetValueOrDefault(spec.Name) is not { } old
+            || RunPart.Of(old.Spec, withFiles: true) == RunPart.Of(spec, withFiles: true))
+        {
+            return null;
+        }
+
+        if (CommandVersions.Behind(state, CommandVersions.Fifth) is { } node)
+        {
+            return $"Node {node.Name} is older than 0.5, so the data of {spec.Name} is copied when the update starts. "
+                + "If the new version fails, all writes since then are lost, including those to the present version.";
+        }
+
+        var hook = spec.Hooks.ContainsKey(HookNames.Release) ? ", and the first one also while the release hook runs" : "";
+        return $"Each instance of {spec.Name} is stopped while its last changes are copied{hook}. "
+            + "If the new version fails, the writes that it has accepted are set aside.";
+    }
+
+    /// <summary>The writes that a rollback with data sets aside, by instance.</summary>
+    /// <exception cref="Grpc.Core.RpcException">An instance has no suitable copy, or no instance has newer data.</exception>
+    public static IEnumerable<string> RollbackNotes(PlanInput input, FormerVersion former)
+    {
+        var target = input.Running.Versions.Find(former.Component, former.Version)!;
+        var affected = input.Running.Assignments.Of(target.Component)
+            .Where(item => item.HomeMade && target.Spec.Has(item.Instance))
+            .Where(item => DataRollbacks.IsNewerThan(input.State, target, DataRollbacks.DataVersionOf(item), item.Rollback.Copy))
+            .ToList();
+        var hasLeftHomes = input.Running.LeftHomes.Values.Any(home => home.Instance.Component == target.Component
+            && DataRollbacks.IsNewerThan(input.State, target, home.Rollback.DataVersion, home.Rollback.Copy));
+        if (affected.Count == 0 && !hasLeftHomes)
+        {
+            throw Errors.Conflict($"No instance of {target.Component} has data newer than version {target.Version}. Roll back without --data.");
+        }
+
+        var notes = affected.Select(assignment => RollbackNote(input, target, assignment)).ToList();
+        return notes.Count <= MaxNamedInstances ? notes
+            : [.. notes.Take(MaxNamedInstances), $"{notes.Count - MaxNamedInstances} more instances get their data back."];
+    }
+
+    private static string RollbackNote(PlanInput input, ComponentVersion target, Assignment assignment)
+    {
+        var marked = assignment with { Rollback = assignment.Rollback with { ReturnTo = target.Version } };
+        var isUnusable = assignment.Rollback.Copy is { } recorded
+            && (DataRollbacks.IsTooNew(input.State, target, recorded)
+                || !DataRollbacks.NeedsCopyOn(input.State, assignment.Instance, recorded.Node, input.TimeMs));
+        if (isUnusable || DataReturns.CopyOf(marked, input.StandbyOf(assignment)) is not { } copy)
+        {
+            throw Errors.Conflict(
+                $"No copy of the data that {assignment.Instance} had in version {target.Version} is kept. Nothing was changed. "
+                + "A copy is kept for a day, and only for the last update; 'pryvd backup restore' restores a backup.");
+        }
+
+        return $"{assignment.Instance} gets its data of {ClusterTimeText.Format(copy.MomentMs)} back. "
+            + $"The writes of the last {Age.Of(Math.Max(0, input.TimeMs - copy.MomentMs))} are set aside for a day.";
+    }
+}

@@ -1,0 +1,106 @@
+using Pryv.Internal.V1;
+using Pryvd.Model.Components;
+using Pryvd.Model.Rows;
+using Component = Pryvd.Model.Components.Component;
+
+namespace Pryvd.Commands;
+
+/// <summary>The changes to <see cref="RollbackData"/> that commands make. The rules are in <see cref="DataRollbacks"/>.</summary>
+internal static class DataRollbackDrafts
+{
+    /// <summary>Records the pre-update copy, so that the new version may start. Returns the error, or null.</summary>
+    public static string? RecordCopy(Draft draft, Decision decision, Component component, Assignment old)
+    {
+        if (!DataRollbacks.AwaitsCopy(component, old) || old.Standby?.Value != decision.NodeId || decision.CopyMomentMs <= 0)
+        {
+            return $"{old.Instance} is not waiting for a pre-update copy on that node";
+        }
+
+        var copy = new PreUpdateCopy(old.Standby!.Value, decision.CopyMomentMs, old.Rollback.DataVersion, old.SpecVersion, old.RunVersion);
+
+        // The deadline of the update starts again, so the copy takes no time from the new version.
+        draft.Change(old, old with { Rollback = new RollbackData(0, copy, 0), GivenMs = draft.TimeMs }, "instance.copy_kept");
+        return null;
+    }
+
+    /// <summary>
+    /// Records that the data was replaced for a rollback. The assignment keeps its index, because other decisions of the same
+    /// job step refer to it.
+    /// </summary>
+    public static string? RecordReturn(Draft draft, Component component, Assignment old)
+    {
+        if (old.Wanted)
+        {
+            return $"{old.Instance} is not stopped";
+        }
+
+        var dataVersion = old.Rollback.Copy?.DataVersion ?? old.Rollback.ReturnTo;
+        var next = old with { Rollback = new RollbackData(dataVersion, null, 0) };
+        if (old.SpecVersion == component.Version)
+        {
+            next = next with { Rollback = DataRollbacks.AfterUpdate(draft.State, component, next) };
+        }
+
+        Put(draft, old, next, "instance.data_returned");
+        return null;
+    }
+
+    /// <summary>Marks every instance and left home whose data is newer than the version that comes back.</summary>
+    /// <param name="isAutomatic">Whether the planner decided on the rollback.</param>
+    /// <returns>The time of the oldest copy that will come back; null if there is none.</returns>
+    public static long? RequireReturn(Draft draft, ComponentVersion target, bool isAutomatic)
+    {
+        var state = draft.State;
+        var moments = new List<long?>();
+        foreach (var assignment in state.Running.Assignments.Of(target.Component).Where(item => item.HomeMade).ToList())
+        {
+            var data = Marked(assignment.Rollback, DataRollbacks.DataVersionOf(assignment));
+            if (data != assignment.Rollback)
+            {
+                Put(draft, assignment, assignment with { Rollback = data }, "instance.data_rollback");
+                moments.Add(data.Copy?.MomentMs);
+            }
+        }
+
+        foreach (var home in state.Running.LeftHomes.Values.Where(item => item.Instance.Component == target.Component))
+        {
+            var data = Marked(home.Rollback, home.Rollback.DataVersion);
+            if (data != home.Rollback)
+            {
+                draft.Put(Tables.LeftHomes, home with { Rollback = data });
+            }
+        }
+
+        return moments.Min();
+
+        RollbackData Marked(RollbackData data, long dataVersion)
+        {
+            // If only the checks have failed, the program that wrote the data keeps running.
+            var isSameProgram = isAutomatic && DataRollbacks.RunsSame(state, dataVersion, target.Spec);
+            if (isSameProgram || !DataRollbacks.IsNewerThan(state, target, dataVersion, data.Copy))
+            {
+                return data;
+            }
+
+            return data with { ReturnTo = target.Version };
+        }
+    }
+
+    /// <summary>A person has rolled back without the data, so the instances start on the data that they have.</summary>
+    public static void WaiveReturn(Draft draft, Component component)
+    {
+        foreach (var assignment in draft.State.Running.Assignments.Of(component.Name).Where(item => item.Rollback.BlocksStart).ToList())
+        {
+            // An instance with an older version must still be updated before it starts.
+            var dataVersion = assignment.SpecVersion == component.Version ? 0 : assignment.Rollback.DataVersion;
+            var data = assignment.Rollback with { DataVersion = dataVersion, ReturnTo = 0 };
+            draft.Change(assignment, assignment with { Rollback = data }, "instance.data_rollback");
+        }
+    }
+
+    private static void Put(Draft draft, Assignment old, Assignment next, string eventKind)
+    {
+        draft.Put(next);
+        draft.Emit(eventKind, InstanceDrafts.Subject(old.Instance), draft.Show(old), draft.Show(next));
+    }
+}

@@ -1,0 +1,111 @@
+using Pryvd.Model;
+using Pryvd.Model.Components;
+
+namespace Pryvd.Commands;
+
+/// <summary>
+/// The rules of <c>rollback: data</c>, shared by commands, the planner and the nodes. A new version starts only after the data
+/// of the stopped previous version has been copied. After a rollback, nothing starts until that copy is back in place.
+/// </summary>
+public static class DataRollbacks
+{
+    /// <summary>Until 0.6: a cluster with nodes of 0.4 keeps a copy while the instance runs, and records nothing.</summary>
+    public static bool AreRecorded(ClusterState state) => state.Cluster?.ClusterVersion >= CommandVersions.Fifth;
+
+    /// <summary>The run version that last had the data.</summary>
+    public static long DataVersionOf(Assignment assignment) =>
+        assignment.Rollback.DataVersion > 0 ? assignment.Rollback.DataVersion : assignment.RunVersion;
+
+    /// <summary>The record of an instance after it has been given the present version of its component.</summary>
+    public static RollbackData AfterUpdate(ClusterState state, Component component, Assignment assignment)
+    {
+        if (!AreRecorded(state) || !assignment.HomeMade || !Standbys.AreOf(assignment.Spec))
+        {
+            return assignment.Rollback with { DataVersion = 0 };
+        }
+
+        return Admit(state, component, assignment.Rollback with { DataVersion = DataVersionOf(assignment) });
+    }
+
+    /// <summary>The record of an instance that is placed on the data that it left behind.</summary>
+    public static RollbackData AfterPlacement(ClusterState state, Component component, RollbackData left)
+    {
+        if (left.DataVersion == 0 || !Standbys.AreOf(component.Spec))
+        {
+            return RollbackData.None;
+        }
+
+        var needsReturn = left.ReturnTo > 0 && !RunsPresentVersion(state, component, left.DataVersion);
+        return needsReturn ? left : Admit(state, component, left with { ReturnTo = 0 });
+    }
+
+    /// <summary>Whether data must be replaced by its pre-update copy before an earlier version runs on it.</summary>
+    public static bool IsNewerThan(ClusterState state, ComponentVersion target, long dataVersion, PreUpdateCopy? copy) =>
+        copy?.FirstVersion > target.Version
+        || (dataVersion > target.Version && !RunsSame(state, dataVersion, target.Spec));
+
+    /// <summary>Whether a pre-update copy was itself written by a version later than the target.</summary>
+    public static bool IsTooNew(ClusterState state, ComponentVersion target, PreUpdateCopy copy) =>
+        IsNewerThan(state, target, copy.DataVersion, copy: null);
+
+    /// <summary>Whether the instance is stopped until the standby node has made its pre-update copy.</summary>
+    public static bool AwaitsCopy(Component component, Assignment assignment) =>
+        assignment.Rollback is { DataVersion: > 0, ReturnTo: 0 } && assignment.SpecVersion == component.Version;
+
+    /// <summary>
+    /// Whether the standby must catch up before the instance stops for an update. The copy after the stop is then short, and
+    /// the standby node is known to work.
+    /// </summary>
+    public static bool AwaitsCatchUp(ClusterState state, Component component, Assignment assignment, StandbyCopy? standby)
+    {
+        if (!assignment.Wanted || assignment.RunVersion == component.RunVersion || assignment.Rollback.ReturnTo > 0)
+        {
+            return false;
+        }
+
+        var appliedMs = state.PastMs(state.Running.Versions.Find(component.Name, component.Version)?.TimeMs ?? 0);
+        return (standby is not { IsWhole: true } || standby.MomentMs < appliedMs)
+            && AfterUpdate(state, component, assignment).BlocksStart;
+    }
+
+    /// <summary>Whether a node must keep its pre-update copy of an instance, whether or not it still has the standby.</summary>
+    public static bool NeedsCopyOn(ClusterState state, InstanceId instance, NodeId node, long nowMs)
+    {
+        var data = state.Running.Assignments.Find(instance)?.Rollback ?? state.Running.LeftHomes.GetValueOrDefault(instance)?.Rollback;
+        if (data?.Copy is not { } copy || copy.Node != node)
+        {
+            return false;
+        }
+
+        var isUpdating = state.Running.Components.GetValueOrDefault(instance.Component) is { Update.Stage: not UpdateStage.None };
+        return data.ReturnTo > 0 || isUpdating || nowMs - copy.MomentMs < LostHome.KeptMs;
+    }
+
+    /// <summary>Whether the version ran the same program as the spec. False if the history no longer has the version.</summary>
+    public static bool RunsSame(ClusterState state, long version, ComponentSpec spec) =>
+        state.Running.Versions.Find(spec.Name, version) is { } known
+        && RunPart.Of(known.Spec, withFiles: true) == RunPart.Of(spec, withFiles: true);
+
+    /// <summary>Decides whether the present version may start on the data at once, or needs a new copy first.</summary>
+    private static RollbackData Admit(ClusterState state, Component component, RollbackData data)
+    {
+        if (!component.Spec.Updating.BringsDataBack
+            || component.Update.Stage == UpdateStage.Returning
+            || RunsPresentVersion(state, component, data.DataVersion))
+        {
+            return data with { DataVersion = 0 };
+        }
+
+        // A second update follows one that never ran well. A rollback skips both, so it needs the earlier copy.
+        if (data.Copy is { } copy && copy.LastRunVersion == data.DataVersion
+            && state.Running.Versions.LastThatRan(component)?.Version < copy.FirstVersion)
+        {
+            return new RollbackData(0, copy with { LastRunVersion = component.RunVersion }, 0);
+        }
+
+        return new RollbackData(data.DataVersion, null, 0);
+    }
+
+    private static bool RunsPresentVersion(ClusterState state, Component component, long version) =>
+        version == component.RunVersion || RunsSame(state, version, component.Spec);
+}

@@ -1,0 +1,143 @@
+using Pryvd.Commands;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Operations;
+
+namespace Pryvd.Planning;
+
+/// <summary>
+/// The planner's part of <c>rollback: data</c>. An update goes: the standby catches up, the instance stops, the standby node
+/// keeps a copy, the new version starts. <see cref="DataReturns"/> brings that copy back after a rollback.
+/// </summary>
+internal static class DataGates
+{
+    /// <summary>Records the pre-update copies that standby nodes have reported.</summary>
+    public static void RecordCopies(PlanDraft draft)
+    {
+        foreach (var item in draft.Sorted)
+        {
+            if (item.Assignment is not { Standby: { } node } assignment || !DataRollbacks.AwaitsCopy(item.Component, assignment))
+            {
+                continue;
+            }
+
+            // A job may still replace the data, and the copy would then be outdated.
+            var copy = draft.Input.View.Find(node)?.Standbys.GetValueOrDefault(item.Instance)?.Kept;
+            if (copy?.Version == assignment.SpecVersion && !JobRules.Held(draft.Input.State).ContainsKey(item.Instance))
+            {
+                draft.RecordCopy(item, node, copy.MomentMs);
+            }
+        }
+    }
+
+    /// <summary>Returns whether the instance may start. If not, notes what it is waiting for.</summary>
+    public static bool AllowsStart(PlanDraft draft, Sorted item)
+    {
+        if (!AllowsUpdate(draft, item))
+        {
+            return false;
+        }
+
+        if (item.Assignment!.Rollback.BlocksStart)
+        {
+            var needsPerson = !HasStandbyCandidate(draft.Input, item.Assignment);
+            draft.Wait(item with { ByTime = !needsPerson }, CopyWait(draft.Input, item.Assignment), needsPerson);
+            return false;
+        }
+
+        return true;
+    }
+
+    /// <summary>Returns false, and notes the reason, while the data of the instance has to be brought back.</summary>
+    public static bool AllowsUpdate(PlanDraft draft, Sorted item)
+    {
+        var assignment = item.Assignment!;
+        if (assignment.Rollback.ReturnTo == 0)
+        {
+            return true;
+        }
+
+        var error = DataReturns.Obstacle(draft.Input.State, assignment, draft.Input.StandbyOf(assignment));
+        if (error is null && DataReturns.LastFailure(draft.Input.State, item.Component, assignment) is { } job)
+        {
+            error = $"job {job.Id} did not finish ({job.Message}) and is retried every 10 minutes";
+        }
+
+        var reason = $"its data is newer than version {assignment.Rollback.ReturnTo} and must be rolled back first";
+        var advice = $"'pryvd backup restore {item.Instance}' uses a backup instead, and "
+            + $"'pryvd component rollback {item.Component.Name} --to {item.Component.Version}' continues with the newer data";
+        draft.Wait(item, error is null ? reason : $"{reason}, but {error}. {advice}", needsPerson: error is not null);
+        return false;
+    }
+
+    /// <summary>Why a running instance is not stopped for its update yet; null if it may be.</summary>
+    public static string? StopDelay(PlanInput input, Component component, Assignment assignment)
+    {
+        if (!DataRollbacks.AfterUpdate(input.State, component, assignment).BlocksStart)
+        {
+            return null;
+        }
+
+        const string reason = "its data must be copied before the update";
+        if (assignment.Standby is not { } node)
+        {
+            // If the new version is the first to want a standby, the whole copy is made after the stop.
+            var getsStandbyLater = Standbys.EachMs(input.State.Settings, assignment.Spec) == 0 && HasStandbyCandidate(input, assignment);
+            return getsStandbyLater ? null : $"{reason}, and no other node has a standby of it yet";
+        }
+
+        var standby = input.StandbyOf(assignment);
+        if (input.State.Nodes.Find(node) is not { IsGone: false, IsSilent: false })
+        {
+            return $"{reason}, and its standby node {input.NameOf(node)} is down";
+        }
+
+        if (standby is { Problem.Length: > 0 })
+        {
+            return $"{reason}: {standby.Problem}";
+        }
+
+        return DataRollbacks.AwaitsCatchUp(input.State, component, assignment, standby) ? $"{reason}; its standby is catching up" : null;
+    }
+
+    /// <summary>
+    /// The trial of an instance that was stopped for its pre-update copy; null for any other instance. It counts as unavailable,
+    /// and the update fails if no copy is made within the deadline.
+    /// </summary>
+    public static Trial? TrialOf(PlanInput input, Sorted item)
+    {
+        var component = item.Component;
+        if (item is not { Bucket: Bucket.Start or Bucket.Wait, Assignment: { Wanted: false } assignment }
+            || !component.Spec.Updating.BringsDataBack || assignment.SpecVersion != component.Version || !component.Spec.Has(item.Instance))
+        {
+            return null;
+        }
+
+        if (!DataRollbacks.AwaitsCopy(component, assignment))
+        {
+            var isStarting = item.Bucket == Bucket.Start && assignment.Rollback is { Copy: not null, ReturnTo: 0 };
+            return isStarting ? new Trial(item, TrialResult.Trying, $"waits until {item.Instance} has started") : null;
+        }
+
+        var isLate = input.TimeMs - input.State.PastMs(assignment.GivenMs) > component.Spec.Updating.DeadlineMs;
+        return component.Update.IsTrial && (isLate || !HasStandbyCandidate(input, assignment))
+            ? new Trial(item, TrialResult.Failed, $"no copy of the data of {item.Instance} could be made{Error(input, assignment)}")
+            : new Trial(item, TrialResult.Trying, CopyWait(input, assignment));
+    }
+
+    private static string CopyWait(PlanInput input, Assignment assignment) =>
+        $"{assignment.Instance} is stopped until a copy of its data is kept{Error(input, assignment)}";
+
+    private static string Error(PlanInput input, Assignment assignment)
+    {
+        if (!HasStandbyCandidate(input, assignment))
+        {
+            return ": no other node is running";
+        }
+
+        return input.StandbyOf(assignment) is { Problem.Length: > 0 } standby ? $": {standby.Problem}" : "";
+    }
+
+    private static bool HasStandbyCandidate(PlanInput input, Assignment assignment) =>
+        input.State.Nodes.Living.Any(node => node.Id != assignment.Node && node.Role != NodeRole.Witness && node.State != NodeState.Dead);
+}
