@@ -47,6 +47,12 @@ internal static class ComponentCommands
 
         if (command.HasStopped && command.Stopped != component.Stopped)
         {
+            if (command.Stopped && draft.State.Cluster!.ClusterVersion >= CommandVersions.Fifth)
+            {
+                // An update of the stopped component can then roll back to this version.
+                draft.NoteRun(component);
+            }
+
             component = Change(draft, component, component with { Stopped = command.Stopped }, command.Stopped ? "component.stopped" : "component.started");
             if (!command.Stopped)
             {
