@@ -8,30 +8,8 @@ public static class Retention
     /// <summary>Hourly backups of eleven years; whoever keeps them for longer gets no date.</summary>
     private const int MostFuture = 100_000;
 
-    /// <summary>For so long after the last backup a former disk may come back.</summary>
-    private const int DaysOfDisks = 183;
-
-    /// <summary>A century is as good as for ever, and a policy can name times that no calendar has.</summary>
-    private const int MostDays = 36_525;
-
     /// <summary>The last backup of a deleted component, and the last incomplete one, are kept at least this long.</summary>
     private static readonly TimeSpan MinAgeOfLast = TimeSpan.FromDays(30);
-
-    /// <summary>For how long there may be copies of what was deleted; null for ever.</summary>
-    public static TimeSpan? Longest(BackupSettings settings)
-    {
-        var days = DaysOfDisks + BackupSettings.Kept(settings.Keep).Select(rule => (long)rule.Count * DaysOf(rule.Age)).DefaultIfEmpty(0).Max();
-        return days > MostDays || (settings.To.Length > 0 && settings.Keep.Length == 0) ? null : TimeSpan.FromDays(days);
-    }
-
-    /// <summary>At most. The last backups are made by hand, or once a day.</summary>
-    private static int DaysOf(string age) => age switch
-    {
-        "weekly" => 7,
-        "monthly" => 31,
-        "yearly" => 366,
-        _ => 1,
-    };
 
     /// <summary>Returns the backups that the policy deletes now.</summary>
     /// <param name="keep">The policy, such as <c>daily=7 weekly=4</c>. The empty policy keeps everything.</param>

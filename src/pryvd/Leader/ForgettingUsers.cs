@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using Pryv.Internal.V1;
-using Pryvd.Backup;
 using Pryvd.Commands;
 using Pryvd.Membership;
 using Pryvd.Model;
+using Pryvd.Operations;
 using Pryvd.Rpc;
 using Pryvd.Sessions;
 using Actor = Pryvd.Model.Actor;
@@ -24,7 +24,7 @@ internal sealed class ForgettingUsers(MemberSession session)
             return;
         }
 
-        var before = CommandVersions.Behind(state, CommandVersions.Fourth) is null && Retention.Longest(BackupSettings.Of(state.Vars)) is { } longest ? session.Time.NowMs - (long)longest.TotalMilliseconds : 0;
+        var before = CommandVersions.Behind(state, CommandVersions.Fourth) is null && RetentionSpan.Longest(BackupSettings.Of(state.Vars)) is { } longest ? session.Time.NowMs - (long)longest.TotalMilliseconds : 0;
         var old = before > 0 ? session.Store.Users.FormerBefore(before, Limits.WritesInCommand) : [];
         if (old.Count == 0)
         {

@@ -1,6 +1,7 @@
 using Pryvd.Backup;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Operations;
 
 namespace Pryvd.Tests.Backup;
 
@@ -93,5 +94,5 @@ public sealed class RetentionTests
     [InlineData("yearly=9999", null)]
     [InlineData("", null)]
     public void Who_has_left_is_remembered_for_as_long_as_there_can_be_a_copy(string keep, int? days) =>
-        Assert.Equal(days, Retention.Longest(new BackupSettings { To = "/backups", Schedule = "0 3 * * *", ScheduledMs = 0, Keep = keep, Rate = 0 })?.Days);
+        Assert.Equal(days, RetentionSpan.Longest(new BackupSettings { To = "/backups", Schedule = "0 3 * * *", ScheduledMs = 0, Keep = keep, Rate = 0 })?.Days);
 }

@@ -51,7 +51,7 @@ internal static class UserErase
             remains.ForEach(item => left.Row(item.Ms == 0 ? "no set time" : call.Output.Time(item.Ms), item.What));
             call.Terminal.Out.WriteLine();
             call.Output.Print(new JsonObject(), left, "");
-            call.Terminal.Out.WriteLine($"\nIf one of these copies comes back before that, the data of {Visible.Of(user)} is deleted from it before the instance serves. 'pryvd backup forget' deletes backups earlier. A folder with former data may have what its instance has lost; if it has all, delete the folder yourself.");
+            call.Terminal.Out.WriteLine($"\nIf one of these copies comes back before that, the data of {Visible.Of(user)} is deleted from it before the instance serves. 'pryvd backup forget' deletes backups earlier. A folder with former data may have what its instance has lost; if it has all, 'pryvd data delete' removes it.");
         }
     }
 

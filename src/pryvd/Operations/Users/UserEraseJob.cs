@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -28,6 +29,11 @@ public static class UserEraseJob
     private const string At = "at";
     private const string Asked = "asked";
     private const string Problem = "problem";
+
+    /// <summary>Both lists together must stay below <see cref="Limits.JobCharacters"/>.</summary>
+    private const int MaxListLength = 48 << 10;
+
+    private const string Overflow = "0 further entries that do not fit into this report; 'pryvd data list' shows all copies";
 
     /// <summary>A node that is silent for longer is not asked.</summary>
     private static readonly TimeSpan ShortPatience = TimeSpan.FromSeconds(15);
@@ -83,7 +89,7 @@ public static class UserEraseJob
 
         if (job.Work is null && !IsServing(input, held))
         {
-            return StepResult.Wait(job.Message) with { Job = Left(job.With(At, following), 0, $"the data in {held.Instance}, which does not run; it deletes that at its next start, before it serves"), Users = gone };
+            return StepResult.Wait(job.Message) with { Job = Left(job.With(At, following), 0, $"the data in {held.Instance}, which does not run; it deletes that at its next start, before it serves, and until then new copies of the instance have it too"), Users = gone };
         }
 
         var result = UserSteps.Must(job, input, HookNames.Delete, instances[at]);
@@ -111,8 +117,8 @@ public static class UserEraseJob
         var result = WorkStep.Do(job, input, new JobWork { Node = input.Leader, Action = JobWork.UserForget, Command = job[In] }, $"the backups of {job[UserText]}", TimeSpan.MaxValue);
         return result.Turn switch
         {
-            StepTurn.Done => result with { Job = Sort(result.Job!, input.ResultOf(job.Work!)!.Detail, input.NowMs) },
-            StepTurn.Halt => StepResult.Done(job.Message) with { Job = Left(job with { Work = null }, 0, $"backups of {job[UserText]}, if there are some").With(Problem, result.Message) },
+            StepTurn.Done => TakeBackups(result.Job!, input.ResultOf(job.Work!)!.Detail, NameOf(input, job.Work!.Node), input.NowMs),
+            StepTurn.Halt => StepResult.Done(job.Message) with { Job = Left((job with { Work = null }).With(ErasePages.Cursor, ""), 0, $"backups of {job[UserText]}, if there are some").With(Problem, result.Message) },
             _ => result,
         };
     }
@@ -126,46 +132,89 @@ public static class UserEraseJob
             return End(job, input);
         }
 
-        var next = (job with { Work = null }).With(Asked, $"{job[Asked]} {node.Id}".Trim());
+        if (job.Work is { } given && given.Node != node.Id)
+        {
+            // That node was removed meanwhile, or another one has joined.
+            return StepResult.Wait(job.Message) with { Job = (job with { Work = null }).With(ErasePages.Cursor, "") };
+        }
+
+        var next = (job with { Work = null }).With(Asked, $"{job[Asked]} {node.Id}".Trim()).With(ErasePages.Cursor, "");
         if (!input.Hears(node.Id))
         {
             return input.Waited < ShortPatience ? StepResult.Wait($"waits until {node.Name} answers") : StepResult.Wait(job.Message) with { Job = Left(next, 0, $"what {node.Name} may have, which does not answer") };
         }
 
         var result = WorkStep.Do(job, input, new JobWork { Node = node.Id, Action = JobWork.UserRemains, Command = job[In] }, "the copies to be cleaned", TimeSpan.MaxValue);
-        return result.Turn switch
+        if (result.Turn == StepTurn.Done)
         {
-            StepTurn.Done => StepResult.Wait(job.Message) with { Job = Cleaned(next, input.ResultOf(job.Work!)!.Detail, input.NowMs) },
-            StepTurn.Halt => StepResult.Wait(job.Message) with { Job = Left(next, 0, $"what {node.Name} may have: {result.Message}") },
-            _ => result,
-        };
+            var (lines, cursor) = ErasePages.Read(input.ResultOf(job.Work!)!.Detail, node.Name);
+            var following = cursor.Length == 0 ? next : result.Job!.With(ErasePages.Cursor, cursor);
+            return StepResult.Wait(job.Message) with { Job = Cleaned(following, lines, input.NowMs) };
+        }
+
+        return result.Turn == StepTurn.Halt ? StepResult.Wait(job.Message) with { Job = Left(next, 0, $"what {node.Name} may have: {result.Message}") } : result;
     }
 
     private static StepResult End(Job job, StepInput input)
     {
-        if (InstancesOf(job).Select(instance => OtherOn(input.State, UserEvent.CopyOf(instance, KeyOf(job)), job.Id)).FirstOrDefault(other => other is not null) is { } other && input.Waited < Patience)
+        foreach (var instance in InstancesOf(job))
         {
-            return StepResult.Wait($"waits until job {other.Id} has deleted what a move left");
+            if (OtherOn(input.State, UserEvent.CopyOf(instance, KeyOf(job)), job.Id) is not { } other)
+            {
+                continue;
+            }
+
+            if (input.Waited < Patience)
+            {
+                return StepResult.Wait($"waits until job {other.Id} has deleted what a move left");
+            }
+
+            job = Left(job, 0, $"the data in {instance}, until job {other.Id} has deleted it");
         }
 
-        var left = job[Remains].Length == 0 ? "nothing of it is left" : "what is left in whole copies of instances is listed with its end";
-        return job[Problem].Length > 0 ? new StepResult(StepTurn.Fail, $"{job[Problem]}. 'pryvd user erase' can be given again")
-            : new StepResult(StepTurn.End, $"the data of {job[UserText]} is deleted; {left}");
-    }
-
-    /// <summary>What the node said of backups: first how many were deleted, then what is left.</summary>
-    private static Job Sort(Job job, string said, long nowMs)
-    {
-        var lines = said.Split('\n', 2);
-        var done = lines[0] == "0" ? job : Add(job, Deleted, nowMs, $"{lines[0]} {(lines[0] == "1" ? "backup" : "backups")} of {job[UserText]}");
-        return lines.Length == 1 ? done : done.With(Remains, $"{done[Remains]}\n{lines[1]}".Trim('\n'));
-    }
-
-    private static Job Cleaned(Job job, string said, long nowMs)
-    {
-        foreach (var line in said.Split('\n', StringSplitOptions.RemoveEmptyEntries))
+        if (input.State.Nodes.Gone.Where(node => node.Has(Duty.Worker)).Select(node => node.Name).Distinct().ToList() is { Count: > 0 } removed)
         {
-            job = line[0] == Gone ? Add(job, Deleted, nowMs, line[1..]) : job.With(Remains, $"{job[Remains]}\n{line}".Trim('\n'));
+            job = Left(job, 0, $"any copies on the disks of removed machines, which the cluster cannot reach: {string.Join(", ", removed)}");
+        }
+
+        var left = job[Remains].Length == 0 ? "only the name is left" : "what is left in whole copies of instances is listed with its end";
+        var ended = WithName(job with { Work = null }, input);
+        return job[Problem].Length > 0 ? new StepResult(StepTurn.Fail, $"{job[Problem]}. 'pryvd user erase' can be given again") { Job = ended }
+            : new StepResult(StepTurn.End, $"the data of {job[UserText]} is deleted; {left}") { Job = ended };
+    }
+
+    /// <summary>Lists where the cluster itself keeps the name of the user.</summary>
+    private static Job WithName(Job job, StepInput input)
+    {
+        var backups = BackupSettings.Of(input.State.Vars);
+        var eventsEndMs = input.NowMs + (long)TimeSpan.FromHours(input.State.Settings.EventsMaxAgeHours).TotalMilliseconds;
+        var rememberedUntilMs = RetentionSpan.Longest(backups) is { } span ? input.NowMs + (long)span.TotalMilliseconds : 0;
+        job = Left(job, eventsEndMs, "the name in events");
+        job = Left(job, 0, $"the name in jobs, this one included, until more than {Limits.Jobs} later jobs have ended");
+        job = Left(job, rememberedUntilMs, "the name in the list of removed users, by which older copies are cleaned when they come back");
+        job = Left(job, 0, "the name in the logs of the nodes and in the audit log, until they are rotated");
+        return backups.To.Length == 0 ? job
+            : Left(job, 0, "the name in each backup of the cluster's state that is made while these have it, until the policy deletes that backup");
+    }
+
+    /// <param name="answer">How many backups were deleted, and then a page of those that remain.</param>
+    private static StepResult TakeBackups(Job job, string answer, string node, long nowMs)
+    {
+        var (lines, cursor) = ErasePages.Read(answer, node);
+        if (lines is [not "0" and var count, ..])
+        {
+            job = Add(job, Deleted, nowMs, $"{count} {(count == "1" ? "backup" : "backups")} of {job[UserText]}");
+        }
+
+        job = Cleaned(job, lines.Skip(1), nowMs).With(ErasePages.Cursor, cursor);
+        return (cursor.Length == 0 ? StepResult.Done() : StepResult.Wait(job.Message)) with { Job = job };
+    }
+
+    private static Job Cleaned(Job job, IEnumerable<string> lines, long nowMs)
+    {
+        foreach (var line in lines)
+        {
+            job = line[0] == Gone ? Add(job, Deleted, nowMs, line[1..]) : Append(job, Remains, line);
         }
 
         return job;
@@ -173,7 +222,18 @@ public static class UserEraseJob
 
     private static Job Left(Job job, long untilMs, string what) => Add(job, Remains, untilMs, what);
 
-    private static Job Add(Job job, string list, long ms, string what) => job.With(list, string.Create(CultureInfo.InvariantCulture, $"{job[list]}\n{ms} {what.ReplaceLineEndings(" ")}").Trim('\n'));
+    private static Job Add(Job job, string list, long ms, string what) =>
+        Append(job, list, string.Create(CultureInfo.InvariantCulture, $"{ms} {what.ReplaceLineEndings(" ")}"));
+
+    private static Job Append(Job job, string list, string line)
+    {
+        if (job[list].EndsWith(Overflow, StringComparison.Ordinal))
+        {
+            return job;
+        }
+
+        return job.With(list, $"{job[list]}\n{(job[list].Length > MaxListLength ? Overflow : line)}".Trim('\n'));
+    }
 
     private static Job? OtherOn(ClusterState state, string subject, long except) => state.Jobs.Values.FirstOrDefault(job => job.IsOpen && job.Id != except && job.Subjects.Contains(subject));
 

@@ -1,8 +1,10 @@
 using System.Text;
 using Pryv.Internal.V1;
+using Pryvd.Agent.Data;
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
 using Pryvd.Model.Rows;
 using Pryvd.Model.Users;
@@ -26,6 +28,10 @@ public sealed class UserEraseJobTests
 
     /// <summary>What fails, each time.</summary>
     private string _broken = "";
+
+    private string[] _backups = [$"{End} 3 backups of core/0"];
+    private string[] _copies = ["+the former data of core/1", "0 the standby of core/0"];
+    private Func<ClusterState, ClusterState> _view = state => state;
 
     public UserEraseJobTests()
     {
@@ -52,7 +58,9 @@ public sealed class UserEraseJobTests
         Assert.Equal((JobState.Done, "the data of ana is deleted; what is left in whole copies of instances is listed with its end"), (Job.State, Job.Message));
         Assert.Equal(["user-hook delete core/1", "user-hook delete core/0", "user-forget core/1 core/0", "user-remains core/1 core/0"], _done);
         Assert.Equal(["the data in core/1 on n1", "the data in core/0 on n1", "2 backups of ana", "the former data of core/1"], Job[UserEraseJob.Deleted].Split('\n').Select(line => line.Split(' ', 2)[1]));
-        Assert.Equal($"{End} 3 backups of core/0\n0 the standby of core/0", Job[UserEraseJob.Remains]);
+        Assert.StartsWith($"{End} 3 backups of core/0\n0 the standby of core/0\n", Job[UserEraseJob.Remains], StringComparison.Ordinal);
+        var eventsEndMs = Make.StartMs + (_records.State.Settings.EventsMaxAgeHours * 3_600_000);
+        Assert.Contains($"\n{eventsEndMs} ", Job[UserEraseJob.Remains], StringComparison.Ordinal);
         Assert.Null(_records.FindUser("core", "ana"));
         Assert.NotNull(_records.FindUser("core", "ben"));
         Assert.Equal(["core/0 False", "core/1 False"], Former.Select(user => $"{user.Instance} {user.IsDue}"));
@@ -109,6 +117,48 @@ public sealed class UserEraseJobTests
         Assert.Equal(isThere, _records.FindUser("core", "ana") is not null);
     }
 
+    /// <summary>The leader cuts each answer of a node at 500 characters.</summary>
+    [Fact]
+    public void Long_answers_of_nodes_arrive_whole()
+    {
+        _backups = [.. Enumerable.Range(0, 40).Select(number => $"{End} 3 backups of core/{number}")];
+        _copies = [.. Enumerable.Range(0, 40).Select(number => $"{number} the former data in /var/lib/pryvd/homes/core/0.moved-{number} on n1")];
+        Run();
+
+        var remains = Job[UserEraseJob.Remains].Split('\n');
+        Assert.All(_backups.Concat(_copies), line => Assert.Single(remains, line));
+    }
+
+    [Fact]
+    public void A_removed_machine_is_named()
+    {
+        _view = state => state with { Nodes = state.Nodes.Put(state.Nodes.FindLiving("n1")! with { Id = new("id9"), Name = "retired", State = NodeState.Decommissioned }) };
+        Run();
+
+        Assert.Contains("retired", Job[UserEraseJob.Remains], StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("core/0", CopyRole.Home, false)]
+    [InlineData("core/0.1", CopyRole.Home, true)]
+    [InlineData("core/2", CopyRole.Home, true)]
+    [InlineData("core/3", CopyRole.Home, false)]
+    [InlineData("core/0.standby", CopyRole.Standby, false)]
+    [InlineData("core/0.standby", CopyRole.PreUpdate, true)]
+    [InlineData("core/2.standby", CopyRole.Standby, true)]
+    [InlineData("core/0.moved-4", CopyRole.Retired, true)]
+    [InlineData("core/0.copying-4", CopyRole.Staging, true)]
+    [InlineData("core/by-hand", CopyRole.Orphaned, true)]
+    [InlineData("other/by-hand", CopyRole.Orphaned, false)]
+    public void Each_copy_that_may_still_have_the_user_remains(string folder, CopyRole role, bool remains)
+    {
+        var copy = CopyCatalog.Classify(new NodeId("id1"), folder) with { Role = role, Generation = long.MaxValue, ExpiresMs = End };
+
+        var found = RemainingCopies.Find([copy], [new("core", 0), new("core", 2)], [new("core", 0)], _records.State, Make.StartMs);
+
+        Assert.Equal(remains, found.Any());
+    }
+
     private void Run()
     {
         var ana = UserName.Parse("ana", out _)!;
@@ -124,10 +174,10 @@ public sealed class UserEraseJobTests
                     Apply(happened);
                 }
 
-                _results[work.Id] = work.Action == _broken ? new WorkResult(work.Id, WorkState.Failed, "it broke") : new WorkResult(work.Id, WorkState.Done, Answer(work.Action));
+                _results[work.Id] = work.Action == _broken ? new WorkResult(work.Id, WorkState.Failed, "it broke") : new WorkResult(work.Id, WorkState.Done, Clip.To(Answer(work.Action), Job.MaxMessage));
             }
 
-            var input = new StepInput { State = _records.State, NowMs = Make.StartMs, Leader = new NodeId("id1"), Waited = TimeSpan.FromSeconds(waited), Hears = _ => true, ResultOf = given => _results.GetValueOrDefault(given.Id) };
+            var input = new StepInput { State = _view(_records.State), NowMs = Make.StartMs, Leader = new NodeId("id1"), Waited = TimeSpan.FromSeconds(waited), Hears = _ => true, ResultOf = given => _results.GetValueOrDefault(given.Id) };
             if (JobRules.Next(Job, input) is { } change)
             {
                 Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.Of(change)));
@@ -135,10 +185,10 @@ public sealed class UserEraseJobTests
         }
     }
 
-    private static string Answer(string action) => action switch
+    private string Answer(string action) => action switch
     {
-        JobWork.UserForget => $"2\n{End} 3 backups of core/0",
-        JobWork.UserRemains => "+the former data of core/1\n0 the standby of core/0",
+        JobWork.UserForget => $"{(Job[ErasePages.Cursor].Length == 0 ? 2 : 0)}\n{ErasePages.Write(_backups, Job[ErasePages.Cursor])}",
+        JobWork.UserRemains => ErasePages.Write(_copies, Job[ErasePages.Cursor]),
         _ => "",
     };
 

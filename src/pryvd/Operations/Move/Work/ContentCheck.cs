@@ -22,6 +22,7 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
     // $1 is the list of the source, $2 the checked list, $3 the first record of the request.
     private const string SelectUnchecked = """
         touch "$2"
+        sort -z -C "$1" || sort -z -o "$1" "$1"
         sort -z -u "$2" >"$2.sorted"
         comm -z -12 "$1" "$2.sorted" >"$2"
         printf '%s\0' "$3" >"$2.request"
@@ -42,7 +43,7 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
     private string Answers => $"{checkedList}.answers";
 
     /// <summary>Gets the digests of all listed files that have not been found equal yet.</summary>
-    /// <param name="list">The sorted list of the source's files, made before they were copied.</param>
+    /// <param name="list">The list of the source's files, made before they were copied.</param>
     /// <param name="isLive">Whether the files may have changed since then.</param>
     /// <param name="retryTimeout">How long a lost connection is retried.</param>
     /// <param name="cancel">Stops the request.</param>

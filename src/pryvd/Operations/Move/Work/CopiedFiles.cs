@@ -138,6 +138,20 @@ internal sealed class CopiedFiles(IDriver? driver, string folder, string lists, 
         }
     }
 
+    /// <summary>Runs and verifies a single copy of files that nothing writes to. A source before 0.5 cannot list them for that.</summary>
+    /// <exception cref="WorkException">The copy failed or differs.</exception>
+    public async Task CopyOnceAsync(Func<CancellationToken, Task> copy, TimeSpan retryTimeout, CancellationToken cancel)
+    {
+        ForgetChecks();
+        var listed = await source.AskAsync(HomeCopy.Files, () => Stream.Null, () => File.Create(Now), retryTimeout, cancel);
+        if (listed is { ExitCode: not 0 })
+        {
+            throw new WorkException($"the files on {source.Name} could not be listed: {listed.LastWords}");
+        }
+
+        await (listed is null ? copy(cancel) : CopyAndCheckAsync(copy, retryTimeout, cancel));
+    }
+
     /// <exception cref="WorkException">The copy differs.</exception>
     public void Require(CheckResult result) => result.RequireEqual(source.Name);
 }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Runner;
 using Pryvd.Backup;
@@ -21,12 +20,26 @@ internal sealed class UserErasing(AgentParts parts, BackupPrograms programs)
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>The whole of the latest answer, so that its further pages need no new work.</summary>
+    private Answer? _latest;
+
     public IEnumerable<WorkKind> Kinds => [programs.KindOf(JobWork.UserForget, ForgetAsync), new(JobWork.UserRemains, CleanAsync)];
 
+    private ClusterState State => parts.Session.Store.Read().State;
+
+    /// <returns>How many backups were deleted, and then a page of those that remain.</returns>
     private async Task<string> ForgetAsync(WorkAsk ask, CancellationToken cancel)
     {
-        var state = parts.Session.Store.Read().State;
+        if (NextPage(ask) is { } page)
+        {
+            return $"0\n{page}";
+        }
+
+        var state = State;
         var settings = BackupSettings.Of(state.Vars);
+
+        // An instance that does not run still has the user, and so will its next backups. They have no date.
+        var pending = InstancesOf(ask).Where(instance => state.Running.Assignments.Find(instance) is not null && !IsServing(instance)).ToList();
         var order = new BackupOrder
         {
             Action = BackupOrder.Forget,
@@ -35,45 +48,47 @@ internal sealed class UserErasing(AgentParts parts, BackupPrograms programs)
             Paths = [.. ask.Work.Command.Split(' '), SavedCopy.ClusterSubject],
             Keep = settings.Keep,
             Schedule = settings.Schedule,
-            Subjects = BackupSubjects.Create(BackupJob.Scheduled(state), BackupJob.Unscheduled(state)),
+            Subjects = BackupSubjects.Create(BackupJob.Scheduled(state).Except(pending), BackupJob.Unscheduled(state).Concat(pending)),
         };
-        return (await programs.RunAsync(ask, _ => Task.FromResult<SaveOrder>(new("/", order)), cancel).ConfigureAwait(false)).Replace(Forgetting.Separator, '\n');
+        var answer = await programs.RunAsync(ask, _ => Task.FromResult<SaveOrder>(new("/", order)), cancel);
+        var lines = answer.Split(Forgetting.Separator);
+        return $"{lines[0]}\n{Remember(ask, lines[1..])}";
     }
 
     /// <summary>Cleans what this node has beside the homes of these instances, or in place of them, and of the user alone.</summary>
     /// <returns>One thing a line: what was deleted after a plus, and what is left after the time at which it ends.</returns>
     private async Task<string> CleanAsync(WorkAsk ask, CancellationToken cancel)
     {
-        var (lines, state) = (new List<string>(), parts.Session.Store.Read().State);
+        if (NextPage(ask) is { } page)
+        {
+            return page;
+        }
+
         foreach (var folder in Directory.Exists(parts.Self.Paths.UserBackups) ? Directory.GetDirectories(parts.Self.Paths.UserBackups).SelectMany(Directory.GetDirectories).Select(folder => $"{folder}/{UserEraseJob.SubjectOf(ask.Job)}").Where(Directory.Exists) : [])
         {
             // On its way to a backup or from one. No such job works on the user now.
-            WholeFolder.Delete(folder);
+            CopyStore.Delete(folder);
         }
 
-        foreach (var instance in ask.Work.Command.Split(' ').Select(name => InstanceId.TryParse(name, out var parsed) ? parsed : throw new WorkException($"{name} is no instance")))
+        // Standbys come before the scan, because their rounds may put a copy aside.
+        var instances = InstancesOf(ask);
+        var renewed = new List<InstanceId>();
+        foreach (var instance in instances)
         {
-            var (home, above) = (parts.Self.Paths.Home(instance), Path.GetDirectoryName(parts.Self.Paths.Home(instance))!);
-
-            // First the standby: its rounds may put something aside.
-            if (Directory.Exists(parts.Self.Paths.Standby(instance)))
+            if (await RenewStandbyAsync(instance, cancel))
             {
-                lines.AddRange(await CleanStandbyAsync(state, instance, cancel).ConfigureAwait(false));
-            }
-
-            foreach (var folder in (Directory.Exists(above) ? Directory.GetDirectories(above, $"{Path.GetFileName(home)}.*") : []).Order(StringComparer.Ordinal))
-            {
-                var name = Path.GetFileName(folder);
-
-                // A copy that a move makes becomes equal to the home.
-                if (!InstanceId.TryParse($"{instance.Component}/{name}", out _) && !new[] { AgentPaths.StandbyMark, AgentPaths.CopyingMark, ".copy-" }.Any(mark => name.Contains(mark, StringComparison.Ordinal)))
-                {
-                    lines.Add(OfFormer(folder));
-                }
+                renewed.Add(instance);
             }
         }
 
-        return string.Join('\n', lines.Concat(Output(ask)));
+        var nowMs = parts.Session.Time.NowMs;
+        var remaining = RemainingCopies.Find(CopyCatalog.Of(parts.Session).Scan(), instances, renewed, State, nowMs);
+        return Remember(ask,
+        [
+            .. renewed.Select(instance => $"{Gone}the data in the standby of {instance} on {parts.Self.Name}"),
+            .. remaining.Select(copy => RemainingCopies.Line(copy, parts.Self.Paths.Homes, parts.Self.Name, nowMs)),
+            .. Output(ask),
+        ]);
     }
 
     /// <summary>Nobody can take one user out of what programs print.</summary>
@@ -93,18 +108,13 @@ internal sealed class UserErasing(AgentParts parts, BackupPrograms programs)
         }
     }
 
-    /// <summary>It may have what the instance has lost since, so only people delete it before its time.</summary>
-    private string OfFormer(string folder) =>
-        folder.Contains(AgentPaths.ArrivingMark, StringComparison.Ordinal) ? $"0 {folder} on {parts.Self.Name}, which a job deletes when it ends"
-            : string.Create(CultureInfo.InvariantCulture, $"{HomeMarker.Read(folder)?.KeptUntil?.ToUnixTimeMilliseconds() ?? 0} the former data in {folder} on {parts.Self.Name}");
-
-    /// <summary>Two rounds make both of its trees anew. What is kept from before an update stays for its time.</summary>
-    private async Task<IReadOnlyList<string>> CleanStandbyAsync(ClusterState state, InstanceId instance, CancellationToken cancel)
+    /// <summary>Two rounds replace both trees of a standby. That helps only if the instance has deleted the user.</summary>
+    /// <returns>Whether this node keeps a standby of the instance that no longer has the user.</returns>
+    private async Task<bool> RenewStandbyAsync(InstanceId instance, CancellationToken cancel)
     {
-        var (folder, name) = (new StandbyFolder(parts.Self.Paths.Standby(instance)), $"the standby of {instance} on {parts.Self.Name}");
-        if (state.Running.Assignments.Find(instance) is not { } held || held.Standby != parts.Self.Node)
+        if (State.Running.Assignments.Find(instance)?.Standby != parts.Self.Node || !IsServing(instance))
         {
-            return [string.Create(CultureInfo.InvariantCulture, $"{folder.KeptUntil?.ToUnixTimeMilliseconds() ?? 0} the former standby of {instance} in {folder.Path} on {parts.Self.Name}")];
+            return false;
         }
 
         parts.Standbys.Ask(instance, rounds: 2);
@@ -113,10 +123,32 @@ internal sealed class UserErasing(AgentParts parts, BackupPrograms programs)
             await Task.Delay(Pause, cancel).ConfigureAwait(false);
         }
 
-        return
-        [
-            parts.Standbys.IsAsked(instance) ? $"0 {name}, until it has been copied twice more, which has begun" : $"{Gone}the data in {name}",
-            .. folder.Whole?.Kept is { } kept ? [string.Create(CultureInfo.InvariantCulture, $"{kept.MomentMs + (long)FormerHomes.KeptFor.TotalMilliseconds} what {name} has from before an update")] : Array.Empty<string>(),
-        ];
+        return !parts.Standbys.IsAsked(instance);
     }
+
+    private bool IsServing(InstanceId instance)
+    {
+        var state = State;
+        return state.Running.Assignments.ServingOf(instance) is { } assignment && state.Nodes.Find(assignment.Node) is { } node
+            && RouteTable.IsServing(state, assignment, node);
+    }
+
+    private static List<InstanceId> InstancesOf(WorkAsk ask) =>
+    [
+        .. ask.Work.Command.Split(' ')
+            .Select(name => InstanceId.TryParse(name, out var instance) ? instance : throw new WorkException($"{name} is no instance")),
+    ];
+
+    private string? NextPage(WorkAsk ask) =>
+        ask.Job[ErasePages.Cursor] is { Length: > 0 } cursor && _latest is { } answer && answer.Job == ask.Job.Id && answer.Action == ask.Work.Action
+            ? ErasePages.Write(answer.Lines, cursor)
+            : null;
+
+    private string Remember(WorkAsk ask, string[] lines)
+    {
+        _latest = new Answer(ask.Job.Id, ask.Work.Action, lines);
+        return ErasePages.Write(lines, ask.Job[ErasePages.Cursor]);
+    }
+
+    private sealed record Answer(long Job, string Action, string[] Lines);
 }
