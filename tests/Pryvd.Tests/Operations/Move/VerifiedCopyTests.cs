@@ -85,6 +85,18 @@ public sealed class VerifiedCopyTests : IAsyncLifetime
         Assert.Equal("right", await File.ReadAllTextAsync($"{Copy}/data"));
     }
 
+    [ProgramFact("rsync", asRoot: true)]
+    public async Task A_local_copy_is_verified_too()
+    {
+        await File.WriteAllTextAsync($"{Home}/data", "right");
+        var source = new SourceWords(new FolderSource("here", new OfferedHome(Home, Settings: "")), progress: null);
+        var files = new CopiedFiles(_lab.Driver, Copy, $"{_lab.Folder}/lists", source);
+
+        await files.CopyOnceAsync(stop => File.WriteAllTextAsync($"{Copy}/data", "right", stop), TimeSpan.Zero, default);
+        await Assert.ThrowsAsync<WorkException>(
+            () => files.CopyOnceAsync(stop => File.WriteAllTextAsync($"{Copy}/data", "wrong", stop), TimeSpan.Zero, default));
+    }
+
     public async Task InitializeAsync()
     {
         Directory.CreateDirectory(Home);

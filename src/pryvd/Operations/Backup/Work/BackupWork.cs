@@ -24,6 +24,18 @@ internal sealed class BackupWork(AgentParts parts, BackupPrograms programs)
 
     public IEnumerable<WorkKind> Kinds => [programs.KindOf(JobWork.Save, SaveAsync), programs.KindOf(JobWork.Tidy, TidyAsync)];
 
+    /// <summary>Deletes what this node remembers of the last backups of instances that it no longer has.</summary>
+    public PeriodicTask Cleanup => new("the cleanup after backups", TimeSpan.FromHours(1), () =>
+    {
+        var paths = parts.Self.Paths;
+        var needed = parts.Session.Store.Read().State.Running.Assignments.On(parts.Self.Node).Select(held => paths.SavedBefore(held.Instance));
+        var folder = Path.GetDirectoryName(paths.SavedBefore(new InstanceId("any", 0)))!;
+        foreach (var file in Directory.Exists(folder) ? Directory.GetFiles(folder).Except(needed) : [])
+        {
+            File.Delete(file);
+        }
+    }) { DelaysFirstRun = true };
+
     private string StateFolder => $"{parts.Self.Paths.Data}/backup";
 
     /// <summary>Lets writes go that are held for a job which ended while this node was away.</summary>

@@ -39,6 +39,7 @@ internal static class NodeOperations
             faults.KeepAsync("the work of jobs", () => work.RunAsync(cancel), ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.KeepAsync("standby rounds", () => standbys.RunAsync(cancel), ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.KeepAsync(new UserReplicas(parts, local).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
+            faults.KeepAsync(backups.Cleanup, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.KeepAsync(OwnedImages.Cleanup(parts), ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.KeepAsync(new SettledHomes(parts).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll),
             faults.KeepAsync(new RegisteredUsers(parts).Periodic, ended, cancel, FailurePolicy.LogAndRetryAll));

@@ -1,4 +1,5 @@
 using Pryvd.Agent.Data;
+using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
@@ -20,6 +21,8 @@ internal sealed class KeptFetch(AgentParts parts)
     [
         new(Prefix + HomeCopy.Module, (ask, cancel) => Task.Run(() => CopyOf(ask).Data(Rsync.Find(ask.Parts.Self.Name), isLive: false), cancel)),
         new(Prefix + HomeCopy.Size, (ask, cancel) => Task.Run(() => CopyOf(ask).Size(), cancel)),
+        new(Prefix + HomeCopy.Files, (ask, cancel) => Task.Run(() => CopyOf(ask).Files(), cancel)),
+        new(Prefix + ContentCheck.Stream, (ask, cancel) => Task.Run(() => CopyOf(ask).Digests(GuardLauncher.OwnProgram), cancel)),
     ];
 
     /// <param name="job">For which it comes back.</param>
@@ -34,7 +37,11 @@ internal sealed class KeptFetch(AgentParts parts)
         if (new StandbyFolder(paths.Standby(held.Instance)).KeptOf(RestoreJob.MomentOf(job)) is { } own)
         {
             await Task.Run(() => WholeFolder.Delete(folder), cancel).ConfigureAwait(false);
-            await LocalCopy.MakeAsync(parts.Driver, own, folder, cancel).ConfigureAwait(false);
+            _ = CopiedHome.Begin(paths, held.Instance, job.Id);
+            var local = new FolderSource(parts.Self.Name, new OfferedHome(own, Settings: ""));
+            await new CopiedFiles(parts.Driver, folder, paths.CopyLists(held.Instance, job.Id), new SourceWords(local, progress: null))
+                .CopyOnceAsync(stop => LocalCopy.MakeAsync(parts.Driver, own, folder, stop), Patience, cancel);
+            CopiedHome.Delete(paths, held.Instance, job.Id);
             return $"from node {parts.Self.Name}";
         }
 
@@ -50,7 +57,9 @@ internal sealed class KeptFetch(AgentParts parts)
             DurableFile.CreateFolder(copy);
         }
 
-        await new CopyPass(parts.Driver, new HomeCopy(Rsync.Find(parts.Self.Name), copy), progress, source).RunAsync(isLive: false, Patience, cancel).ConfigureAwait(false);
+        var pass = new CopyPass(parts.Driver, new HomeCopy(Rsync.Find(parts.Self.Name), copy), progress, source);
+        await new CopiedFiles(parts.Driver, copy, paths.CopyLists(held.Instance, job.Id), new SourceWords(source, progress))
+            .CopyOnceAsync(stop => pass.RunAsync(isLive: false, Patience, stop), Patience, cancel);
         Directory.Move(copy, folder);
         CopiedHome.Delete(paths, held.Instance, job.Id);
         return $"from node {keeper.Name}";
