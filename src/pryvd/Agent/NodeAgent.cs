@@ -77,7 +77,10 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 Driver = driver,
                 Programs = _programs,
                 Memory = new MemoryFile(local),
-                Versions = new VersionMaker(self, fetcher, UnpackLimits.Default, driver, images),
+                Versions = new VersionMaker(self, fetcher, UnpackLimits.Default, driver, images)
+                {
+                    StayOf = (component, content) => FormerVersions.StayOf(session.Store.Read().State.Running, component, content),
+                },
                 Images = images,
                 Counts = Counts,
                 Work = new WorkMemory(local),

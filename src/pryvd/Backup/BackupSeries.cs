@@ -24,6 +24,9 @@ internal sealed class BackupSeries
     /// <summary>Whether each scheduled backup adds an entry.</summary>
     public required bool IsScheduled { get; init; }
 
+    /// <summary>Whether later entries stand for backups of another series, so this one gets no newer backup.</summary>
+    public required bool AgesWithOthers { get; init; }
+
     public required TimeSpan MinAgeOfNewest { get; init; }
 
     private SavedCopy Newest { get; }
@@ -66,8 +69,9 @@ internal sealed class BackupSeries
             }
         }
 
-        // Entries without a copy may displace the newest backup. It is the most useful one, so it goes last.
-        var keepsNewest = now - Newest.Time < MinAgeOfNewest || _entries.Where((entry, index) => isKept[index] && entry.Copy is not null).Any();
+        // Backups of other series may displace the newest backup. It is the most useful one, so it goes last.
+        var keepsNewest = now - Newest.Time < MinAgeOfNewest
+            || (AgesWithOthers && _entries.Where((entry, index) => isKept[index] && entry.Copy is not null).Any());
         var expired = new List<SavedCopy>();
         var kept = new List<(DateTimeOffset, SavedCopy?)>(_entries.Count + 1);
         foreach (var (index, entry) in _entries.Index())

@@ -73,6 +73,7 @@ public static class Retention
             all.Add(new BackupSeries(rules, group, successors)
             {
                 IsScheduled = status != SubjectStatus.Unscheduled,
+                AgesWithOthers = isGone || group.Key.IsIncomplete,
                 MinAgeOfNewest = status == SubjectStatus.Deleted || group.Key.IsIncomplete ? MinAgeOfLast : TimeSpan.Zero,
             });
         }

@@ -40,6 +40,13 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
 
     public static bool IsHash(string text) => text.Length == HashDigits && Names.IsHex(text, HashDigits, HashDigits) && text.All(c => !char.IsUpper(c));
 
+    /// <summary>Whether unused data should be deleted before <paramref name="size"/> bytes are written below the path.</summary>
+    public static bool IsGettingFull(string path, long size)
+    {
+        var disk = new DriveInfo(path);
+        return disk.AvailableFreeSpace < size + Math.Max(MinFreeBytes, disk.TotalSize / 10);
+    }
+
     /// <summary>Path of the content, or null when it is not here.</summary>
     public string? Find(string sha256)
     {
@@ -190,9 +197,8 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
     {
         foreach (var file in Deletable())
         {
-            var disk = new DriveInfo(folder);
-            var margin = IsFormer(file) ? RoomWatch.Kept : Math.Max(MinFreeBytes, disk.TotalSize / 10);
-            if (disk.AvailableFreeSpace >= size + margin)
+            var mustGo = IsFormer(file) ? new DriveInfo(folder).AvailableFreeSpace < size + RoomWatch.Kept : IsGettingFull(folder, size);
+            if (!mustGo)
             {
                 return;
             }

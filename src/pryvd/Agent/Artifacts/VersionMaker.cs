@@ -16,7 +16,12 @@ internal sealed class VersionMaker(AgentSelf self, ArtifactFetcher fetcher, Unpa
 {
     private const int MaxPrepareOutput = 1 << 20;
 
+    private readonly Lock _tidying = new();
+
     public VersionFolders Folders { get; } = new(self.Paths);
+
+    /// <summary>As for <see cref="Tidy"/>. With it, a disk that is getting full is tidied before another version is fetched.</summary>
+    public Func<string, string, VersionStay>? StayOf { get; init; }
 
     /// <param name="key">What is made.</param>
     /// <param name="spec">How.</param>
@@ -42,12 +47,23 @@ internal sealed class VersionMaker(AgentSelf self, ArtifactFetcher fetcher, Unpa
     /// <summary>Deletes versions that nothing needs any more.</summary>
     /// <param name="stayOf">How long the others stay, given a component and the content of a version.</param>
     /// <exception cref="IOException">Something could not be deleted.</exception>
-    public void Tidy(Func<string, string, VersionStay> stayOf) => Folders.Tidy(stayOf, folder => images?.Forget(folder));
+    public void Tidy(Func<string, string, VersionStay> stayOf)
+    {
+        lock (_tidying)
+        {
+            Folders.Tidy(stayOf, folder => images?.Forget(folder));
+        }
+    }
 
     private async Task MakeAsync(VersionKey key, ComponentSpec spec, Configuration configuration, string folder, Action<VersionStage> staged, CancellationToken cancel)
     {
         try
         {
+            if (StayOf is { } stayOf && spec.Artifact is { } next && ArtifactStore.IsGettingFull(self.Paths.Data, next.Size))
+            {
+                await Task.Run(() => Tidy(stayOf), cancel);
+            }
+
             var artifact = spec.Artifact is { } reference ? await fetcher.FetchAsync(reference, () => staged(VersionStage.Fetching), cancel).ConfigureAwait(false) : null;
             if (spec.Image is not null)
             {
