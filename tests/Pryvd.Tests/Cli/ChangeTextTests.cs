@@ -32,4 +32,12 @@ public sealed class ChangeTextTests
         Assert.EndsWith("… (2000 characters)", LongValues.Short(before + after), StringComparison.Ordinal);
         Assert.Equal($"{before[..40]}… -> x{before[..40]}…", LongValues.Change(before, $"x{before}"));
     }
+
+    [Fact]
+    public void The_spec_of_a_new_component_is_abbreviated_even_in_a_pipe()
+    {
+        var added = $$"""{"name":"web","spec":{"command":"{{new string('x', 500)}}"},"version":1}""";
+
+        Assert.Equal("+ name web, spec {…}, version 1", ChangeText.Of("", added, isWhole: true));
+    }
 }

@@ -54,7 +54,15 @@ internal static class ChangeText
     private static string OrNone(string text) => text.Length > 0 ? text : "none";
 
     private static string Fields(JsonObject value, IEnumerable<string> keys) =>
-        string.Join(", ", keys.Where(key => Text(value[key]).Length > 0).Select(key => $"{key} {Text(value[key])}"));
+        string.Join(", ", keys.Where(key => Text(value[key]).Length > 0).Select(key => $"{key} {Summarize(value[key])}"));
+
+    /// <summary>Abbreviates a large nested value, such as the spec of a new component. The JSON output has all of it.</summary>
+    private static string Summarize(JsonNode? value) => (value, Text(value)) switch
+    {
+        (JsonObject, { Length: > MostCharacters }) => "{…}",
+        (JsonArray, { Length: > MostCharacters }) => "[…]",
+        (_, var text) => text,
+    };
 
     private static string Text(JsonNode? value) => value switch
     {

@@ -14,8 +14,8 @@ internal sealed class TextTable(params string[] headings)
     private const int NarrowGap = 2;
     private const int Indent = 4;
 
-    /// <summary>The widest column in a pipe. A longer cell moves only what follows it in its own row, so that it costs nothing in all others.</summary>
-    private const int WidestInPipe = 400;
+    /// <summary>In a pipe, a longer cell does not widen its column. It shifts only the rest of its own row.</summary>
+    private const int MaxAlignedCellWidth = 64;
 
     private readonly List<string[]> _rows = [];
 
@@ -56,7 +56,7 @@ internal sealed class TextTable(params string[] headings)
 
     private void PrintLines(TextWriter to)
     {
-        var widths = Enumerable.Range(0, headings.Length).Select(column => Math.Min(WidestInPipe, Width(column)) + WideGap).ToList();
+        var widths = Enumerable.Range(0, headings.Length).Select(column => AlignedWidth(column) + WideGap).ToList();
         foreach (var row in _rows.Prepend(headings))
         {
             to.WriteLine(string.Concat(row.Zip(widths, (cell, width) => cell + new string(' ', Math.Max(WideGap, width - cell.GetCellWidth())))).TrimEnd());
@@ -86,6 +86,9 @@ internal sealed class TextTable(params string[] headings)
     private int Width(IReadOnlyList<int> columns, int gap) => columns.Sum(column => Width(column)) + ((columns.Count - 1) * gap);
 
     private int Width(int column) => _rows.Select(row => row[column]).Append(headings[column]).Max(cell => cell.GetCellWidth());
+
+    private int AlignedWidth(int column) =>
+        _rows.Prepend(headings).Select(row => row[column].GetCellWidth()).Where(width => width <= MaxAlignedCellWidth).DefaultIfEmpty().Max();
 
     private Table Beside(IReadOnlyList<int> columns, int gap)
     {
