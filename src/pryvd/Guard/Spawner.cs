@@ -65,6 +65,7 @@ internal static class Spawner
     private static IEnumerable<string> ScopeOf(GuardLimits limits) => !File.Exists(ScopeMaker) ? [] :
     [
         ScopeMaker, "--scope", "--quiet", "--collect",
+        .. SystemdRun.LiteralArgumentOptions(ScopeMaker),
         .. limits.MemoryBytes > 0 ? ["-p", $"MemoryMax={limits.MemoryBytes}"] : Array.Empty<string>(),
         .. limits.CpuMillis > 0 ? ["-p", $"CPUQuota={Math.Max(1, limits.CpuMillis / 10)}%"] : Array.Empty<string>(),
         .. limits.Tasks > 0 ? ["-p", $"TasksMax={limits.Tasks}"] : Array.Empty<string>(),

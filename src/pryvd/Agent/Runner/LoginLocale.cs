@@ -13,14 +13,27 @@ internal static class LoginLocale
 
     internal static IReadOnlyDictionary<string, string> Read(IEnumerable<string> files)
     {
-        var said = files.FirstOrDefault(File.Exists) is { } file ? File.ReadLines(file).Select(Setting).OfType<(string Name, string Value)>() : [];
+        var lines = files.Select(TryReadLines).FirstOrDefault(lines => lines is not null) ?? [];
         var all = new Dictionary<string, string>(StringComparer.Ordinal) { [Language] = "C.UTF-8" };
-        foreach (var (name, value) in said)
+        foreach (var (name, value) in lines.Select(Setting).OfType<(string Name, string Value)>())
         {
             all[name] = value;
         }
 
         return all;
+    }
+
+    /// <summary>Returns null if the file is missing or unreadable. On a minimal Debian 13 it is a dangling link.</summary>
+    private static string[]? TryReadLines(string file)
+    {
+        try
+        {
+            return File.ReadAllLines(file);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
     }
 
     private static (string Name, string Value)? Setting(string line)

@@ -12,6 +12,20 @@ namespace Pryvd.Tests.Agent.Core;
 public sealed class LoginTests
 {
     [Fact]
+    public void A_locale_file_that_cannot_be_read_is_skipped()
+    {
+        using var folder = new TemporaryFolder();
+        File.CreateSymbolicLink(folder.In("dangling"), folder.In("missing"));
+        File.CreateSymbolicLink(folder.In("loop"), folder.In("loop"));
+        Directory.CreateDirectory(folder.In("directory"));
+        File.WriteAllText(folder.In("locale.conf"), "LANG=fr_FR.UTF-8\n");
+        string[] unreadable = [folder.In("dangling"), folder.In("loop"), folder.In("directory")];
+
+        Assert.Equal("C.UTF-8", LoginLocale.Read(unreadable)["LANG"]);
+        Assert.Equal("fr_FR.UTF-8", LoginLocale.Read([.. unreadable, folder.In("locale.conf")])["LANG"]);
+    }
+
+    [Fact]
     public void The_language_is_the_machines_and_a_component_may_choose_another()
     {
         using var folder = new TemporaryFolder();

@@ -1,0 +1,24 @@
+namespace Pryvd.Guard;
+
+/// <summary>Adapts calls of systemd-run to the installed version.</summary>
+internal static class SystemdRun
+{
+    /// <summary>Returns the options that make systemd-run pass on a command's arguments unchanged.</summary>
+    /// <remarks>
+    /// From systemd 258 on, <c>systemd-run --scope</c> expands <c>${NAME}</c> in the arguments by default. The option that prevents
+    /// this exists since 254, and older versions reject it. The guard's main thread must not wait for a child process, so it looks
+    /// for the option in the executable instead of asking for the version.
+    /// </remarks>
+    public static string[] LiteralArgumentOptions(string executable)
+    {
+        try
+        {
+            var hasOption = File.ReadAllBytes(executable).AsSpan().IndexOf("expand-environment"u8) >= 0;
+            return hasOption ? ["--expand-environment=no"] : [];
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new GuardException($"Cannot read {executable}, which applies the instance's resource limits: {failure.Message}");
+        }
+    }
+}
