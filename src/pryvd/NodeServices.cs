@@ -51,7 +51,7 @@ internal sealed class NodeServices : IAsyncDisposable
     /// <param name="dashboardCertificateExpiry">Null if the dashboard has no certificate.</param>
     public void RegisterSessionTasks(OwnLog daemonLog, DateTimeOffset? dashboardCertificateExpiry)
     {
-        new SessionTasks(Host, Leader, Agent, () => MachineTags(dashboardCertificateExpiry)).Register();
+        new SessionTasks(Host, Leader, Agent, () => MachineWarnings(dashboardCertificateExpiry)).Register();
         Host.Started += session => _ = Host.SuperviseAsync(session, new LogSender(Host, session, daemonLog).RunAsync());
     }
 
@@ -61,7 +61,9 @@ internal sealed class NodeServices : IAsyncDisposable
         return _driver.DisposeAsync();
     }
 
-    private TagSet MachineTags(DateTimeOffset? dashboardCertificateExpiry) =>
-        (_driver.OtherRelease is { } release ? OtherGuard.TagOf(release) : TagSet.Empty).With(ReturnedProject.TagOf(Agent.Returned))
-            .With(MachineNeed.TagOf(MachineLook.Of(Host.Session, Agent.Parts, dashboardCertificateExpiry)));
+    private IEnumerable<NodeWarning> MachineWarnings(DateTimeOffset? dashboardCertificateExpiry)
+    {
+        var warnings = MachineLook.Of(Host.Session, Agent.Parts, dashboardCertificateExpiry).Concat(Agent.Returned.Select(project => project.Warning));
+        return _driver.OtherRelease is { } release ? warnings.Append(new NodeWarning(NodeWarningKind.GuardOutdated, release)) : warnings;
+    }
 }

@@ -13,9 +13,9 @@ namespace Pryvd;
 
 /// <summary>Registers the leader's request handlers, and starts the background tasks of each session of this node.</summary>
 /// <param name="agent">Null for a node that runs no instances.</param>
-/// <param name="machineTags">Returns the warnings that this node reports about its machine.</param>
+/// <param name="machineWarnings">Returns the warnings that this node reports about its machine.</param>
 [SupportedOSPlatform("linux")]
-internal sealed class SessionTasks(NodeHost host, LeaderCalls leader, NodeAgent? agent, Func<TagSet> machineTags)
+internal sealed class SessionTasks(NodeHost host, LeaderCalls leader, NodeAgent? agent, Func<IEnumerable<NodeWarning>> machineWarnings)
 {
     private static readonly TimeSpan IntegrityCheckDelay = TimeSpan.FromSeconds(5);
 
@@ -69,7 +69,7 @@ internal sealed class SessionTasks(NodeHost host, LeaderCalls leader, NodeAgent?
 
     private Task[] StartNodeTasks(ClusterSession session)
     {
-        var report = new SelfReport(host, session, leader, machineTags, () => LogStore.HasLines(host.Options.DataDir));
+        var report = new SelfReport(host, session, leader, machineWarnings, () => LogStore.HasLines(host.Options.DataDir));
         return
         [
             session.Faults.KeepAsync(new Renewal(host, session, leader).Periodic, session.Ended),

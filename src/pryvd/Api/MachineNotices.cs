@@ -39,35 +39,42 @@ internal static class MachineNotices
         select new Notice(AlertCode.OldDisk, $"node/{node.Name}", string.Create(CultureInfo.InvariantCulture, $"{node.Name} came back {Age.Of(nowMs - state.PastMs(disk.SinceMs))} ago with its disk as it was on {DateTimeOffset.FromUnixTimeMilliseconds(disk.Ms):yyyy-MM-dd HH:mm} UTC. ")
             + $"The cluster has no newer data of {string.Join(", ", held.Take(Most))}{(held.Count > Most ? $" and {held.Count - Most} more" : "")}, so {(held.Count == 1 ? "it goes" : "they go")} on with that. If you have newer data, stop the component and bring it into homes/{held[0]} there.");
 
-    private static IEnumerable<Notice> Needs(ClusterState state, long nowMs) =>
-        from node in state.Nodes.Living
-        where !node.IsSilent
-        from need in MachineNeed.Of(node)
-        select need.Kind switch
-        {
-            MachineNeedKind.Reboot => new Notice(AlertCode.RebootRequired, $"node/{node.Name}", $"The machine of {node.Name} waits for a reboot since its last updates; 'pryvd node roll --reboot' reboots the machines one after the other."),
-            MachineNeedKind.Certificate => new Notice(AlertCode.DashboardCertificateExpiring, $"node/{node.Name}", $"The certificate of the dashboard of {node.Name} ends on {need.Detail}: put a new one into the file that 'http_certificate' names there, and restart the daemon."),
-            MachineNeedKind.Https => Https(need.Detail.Split(' '), nowMs),
-            MachineNeedKind.Data => new Notice(AlertCode.DataLeftBehind, $"node/{node.Name}", Left(node, need.Detail.Split(' '))),
-            _ => new Notice(AlertCode.StandbyOutdated, $"instance/{need.Detail}", $"The standby of {need.Detail} on {node.Name} is older than it should be; 'pryvd component explain {need.Detail}' says why."),
-        };
+    private static IEnumerable<Notice> Needs(ClusterState state, long nowMs) => state.Nodes.Living
+        .Where(node => !node.IsSilent)
+        .SelectMany(node => node.Warnings.Select(warning => ToAlert(node.Name, warning, nowMs)))
+        .OfType<Notice>();
 
-    /// <summary>All nodes say the same of a certificate that they share, so it is one notice.</summary>
-    /// <param name="words">The host name, and when its certificate ends.</param>
-    /// <param name="nowMs">The cluster's time.</param>
-    private static Notice Https(string[] words, long nowMs)
+    /// <summary>Returns null for the warnings that are reported together with others.</summary>
+    private static Notice? ToAlert(string node, NodeWarning warning, long nowMs) => warning.Kind switch
     {
-        _ = long.TryParse(words[^1], CultureInfo.InvariantCulture, out var seconds);
-        var end = DateTimeOffset.FromUnixTimeSeconds(Math.Clamp(seconds, 0, DateTimeOffset.MaxValue.ToUnixTimeSeconds()));
-        var isOver = end.ToUnixTimeMilliseconds() <= nowMs;
-        return new Notice(AlertCode.HttpsCertificateExpiring, $"host/{words[0]}", $"The HTTPS certificate of {words[0]} {(isOver ? $"ended on {end:yyyy-MM-dd}, and browsers refuse to go there" : $"ends on {end:yyyy-MM-dd} and was not renewed; after that, browsers refuse to go there")}. "
-            + "Where examples/https renews it, 'pryvd logs certificates' says why; one of your own comes with 'pryvd var set --secret https.pem=@FILE'.") { IsOutage = isOver };
+        NodeWarningKind.RebootRequired => new Notice(AlertCode.RebootRequired, $"node/{node}", $"The machine of {node} needs a reboot after system updates; 'pryvd node roll --reboot' reboots the machines one at a time."),
+        NodeWarningKind.DashboardCertificateExpiring => new Notice(AlertCode.DashboardCertificateExpiring, $"node/{node}", $"The dashboard certificate of {node} expires on {warning.Expires:yyyy-MM-dd}. Replace the file that 'http_certificate' names on that node, and restart the daemon."),
+        NodeWarningKind.HttpsCertificateExpiring => HttpsAlert(warning, nowMs),
+        NodeWarningKind.StandbyOutdated => new Notice(AlertCode.StandbyOutdated, $"instance/{warning.Subject}", $"The standby of {warning.Subject} on {node} is older than it should be; 'pryvd component explain {warning.Subject}' shows why."),
+        NodeWarningKind.DataLeftBehind => DataLeftBehindAlert(node, warning),
+        NodeWarningKind.MoreOmitted => new Notice(AlertCode.DataLeftBehind, $"node/{node}", $"{node} has {warning.Subject} more warnings about copies of data; 'pryvd data list' shows all copies."),
+        _ => null,
+    };
+
+    /// <summary>The text names no node, so the proxies that share a certificate produce a single alert.</summary>
+    private static Notice HttpsAlert(NodeWarning warning, long nowMs)
+    {
+        var hasExpired = warning.ExpiresMs <= nowMs;
+        var state = hasExpired
+            ? $"expired on {warning.Expires:yyyy-MM-dd}, so browsers reject the site"
+            : $"expires on {warning.Expires:yyyy-MM-dd} and was not renewed; browsers will then reject the site";
+        var text = $"The HTTPS certificate of {warning.Subject} {state}. If examples/https renews it, 'pryvd logs certificates' shows why that failed. "
+            + "To use your own certificate, run 'pryvd var set --secret https.pem=@FILE'.";
+        return new Notice(AlertCode.HttpsCertificateExpiring, $"host/{warning.Subject}", text) { IsOutage = hasExpired };
     }
 
-    /// <param name="words">The folder, and the day on which it is deleted.</param>
-    private static string Left(Node node, string[] words) =>
-        $"{node.Name} has data in homes/{words[0]} of an instance that went on elsewhere without it. What was written last may be there alone; "
-        + (words.Length > 1 ? $"it is deleted on {words[1]}, or earlier by you." : "it stays until you delete it.");
+    private static Notice DataLeftBehindAlert(string node, NodeWarning warning)
+    {
+        var expiry = warning.ExpiresMs > 0 ? $"it is deleted on {warning.Expires:yyyy-MM-dd}" : "it stays until you delete it";
+        var text = $"{node} has data in homes/{warning.Subject} of an instance that now runs elsewhere without it. It may be the only copy of the last writes; {expiry}. "
+            + "'pryvd data list' shows all copies.";
+        return new Notice(AlertCode.DataLeftBehind, $"node/{node}", text);
+    }
 
     private static IEnumerable<Notice> Certificates(ClusterState state, long nowMs) => state.Nodes.Living
         .Where(node => !node.IsSilent && node.Certificate.NotAfterMs - nowMs < Unrenewed.TotalMilliseconds)

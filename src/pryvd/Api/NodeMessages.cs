@@ -29,7 +29,7 @@ internal static class NodeMessages
             Drained = node.State == NodeState.Draining && DrainJob.Leaving(state, node).Count == 0,
         };
         message.Duties.Add(Duties.Of(node).Select(duty => duty.Word()));
-        message.Tags.Add(MachineNeed.Without(DiskCopies.Without(node.EffectiveTags)).Items.ToDictionary());
+        message.Tags.Add(LegacyWarningTags.Hide(DiskCopies.Without(node.EffectiveTags)).Items.ToDictionary());
         return message;
     }
 

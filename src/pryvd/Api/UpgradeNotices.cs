@@ -39,7 +39,7 @@ internal static class UpgradeNotices
     /// <summary>An upgrade leaves the guard as it is, because instances are its children.</summary>
     private static IEnumerable<string> Guards(ClusterState state)
     {
-        var waiting = state.Nodes.Living.Where(OtherGuard.IsOn).ToList();
+        var waiting = state.Nodes.Living.Where(node => node.Warnings.Any(warning => warning.Kind == NodeWarningKind.GuardOutdated)).ToList();
         return waiting.Count == 0 ? [] :
         [
             $"The guard of {Named(waiting)} is still that of the version before, because an upgrade stops no instance. What runs there is safe; containers may need the new guard. "

@@ -98,6 +98,7 @@ internal static class NodeCommands
             Version = command.Version,
             CommandVersion = command.CommandVersion,
             ReportedTags = tags,
+            ReportedWarnings = NodeWarnings.From(command.Warnings.Select(ReadWarning).OfType<NodeWarning>()),
             Trouble = NodeRow.ReadTrouble(command.Trouble, command.TroubleText),
         };
         if (draft.State.Cluster is { ClusterVersion: >= CommandVersions.Fourth } && reported with { ReportedTags = node.ReportedTags } == node && DiskCopies.IsOnlyCounted(node.ReportedTags, tags))
@@ -108,6 +109,9 @@ internal static class NodeCommands
 
         return reported == node ? Reply.Ok(node) : Reply.Ok(draft.Change(node, reported, reported.Trouble?.Kind == node.Trouble?.Kind ? "node.reported" : "node.trouble"));
     }
+
+    private static NodeWarning? ReadWarning(NodeWarningRecord record) =>
+        Model.Components.ComponentWords.TryParse<NodeWarningKind>(record.Kind, out var kind) ? new NodeWarning(kind, record.Subject, record.ExpiresMs) : null;
 
     private static Commissioned Merge(Commissioned before, CommissionNode command) => before with
     {

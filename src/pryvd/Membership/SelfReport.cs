@@ -15,7 +15,7 @@ using Node = Pryvd.Model.Node;
 namespace Pryvd.Membership;
 
 /// <summary>A node tells the cluster its address, version, datacenter and tags, until the cluster has them. The address may change as long as it runs.</summary>
-internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCalls leader, Func<TagSet> machineTags, Func<bool> hasCollectedLogs)
+internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCalls leader, Func<IEnumerable<NodeWarning>> machineWarnings, Func<bool> hasCollectedLogs)
 {
     private const string Method = "/pryv.internal.v1.Peer/Report";
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(1);
@@ -78,8 +78,14 @@ internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCa
             return;
         }
 
-        var (tags, trouble) = (TagsOf(node), TroubleOf(node));
-        if (IsCurrent(node, tags) && node.Trouble == trouble)
+        var (tags, warnings, trouble) = (TagsOf(node), CurrentWarnings(), TroubleOf(node));
+        if (!(session.Store.Read().State.Cluster?.ClusterVersion >= CommandVersions.Fifth))
+        {
+            // Until 0.6: a list of warnings would raise the cluster's version, and the upgrade could no longer be rolled back.
+            (tags, warnings) = (With(tags, LegacyWarningTags.Encode(warnings)), NodeWarnings.Empty);
+        }
+
+        if (IsCurrent(node, tags) && node.ReportedWarnings.Equals(warnings) && node.Trouble == trouble)
         {
             return;
         }
@@ -87,7 +93,7 @@ internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCa
         try
         {
             await leader.CallAsync<WriteReply>(
-                Method, Report(tags, trouble), new Actor(session.NodeName, -1, 0), DateTime.UtcNow + Patience, CancellationToken.None).ConfigureAwait(false);
+                Method, Report(tags, warnings, trouble), new Actor(session.NodeName, -1, 0), DateTime.UtcNow + Patience, CancellationToken.None).ConfigureAwait(false);
         }
         catch (RpcException failure)
         {
@@ -100,10 +106,11 @@ internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCa
     {
         var tags = host.Options.ReportedTags;
         tags = !node.Has(Duty.Logs) && hasCollectedLogs() ? With(tags, Duties.LogsKept) : tags;
-        tags = With(tags, machineTags());
-        tags = host.Copy.Address is { } copy ? With(tags, DiskCopies.SeenAt(copy)) : tags;
         return With(tags, DiskCopies.Started((session as MemberSession)?.LogIdentity.Member ?? MemberId.None, session.Parts.Counted.Starts, session.Parts.Counted.Hours));
     }
+
+    private NodeWarnings CurrentWarnings() =>
+        NodeWarnings.From(host.Copy.Address is { } clone ? machineWarnings().Append(new NodeWarning(NodeWarningKind.Cloned, clone)) : machineWarnings());
 
     private static TagSet With(TagSet tags, TagSet more) => tags.With(more) is var all && all.Problem() is null ? all : tags;
 
@@ -130,7 +137,7 @@ internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCa
         return now;
     }
 
-    private ReportNode Report(TagSet tags, NodeTrouble? trouble)
+    private ReportNode Report(TagSet tags, NodeWarnings warnings, NodeTrouble? trouble)
     {
         var report = new ReportNode
         {
@@ -143,6 +150,12 @@ internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCa
             TroubleText = trouble?.Text ?? "",
         };
         report.Tags.Add(tags.Items.ToDictionary());
+        report.Warnings.Add(warnings.Select(warning => new NodeWarningRecord
+        {
+            Kind = Model.Components.ComponentWords.WordOf(warning.Kind),
+            Subject = warning.Subject,
+            ExpiresMs = warning.ExpiresMs,
+        }));
         return report;
     }
 }

@@ -9,7 +9,6 @@ namespace Pryvd.Model;
 public static class DiskCopies
 {
     private const string StartsKey = "pryvd.starts";
-    private const string CopyKey = "pryvd.copy";
 
     /// <param name="member">Whose log it is: a new one has no older copies.</param>
     /// <param name="starts">The last one's number.</param>
@@ -30,10 +29,8 @@ public static class DiskCopies
     /// <summary>Whether nothing has changed but these numbers. They are told each hour, which is no news to people.</summary>
     public static bool IsOnlyCounted(TagSet before, TagSet now) => before.Has(StartsKey) && now.Has(StartsKey) && before.Without([StartsKey]).Equals(now.Without([StartsKey]));
 
-    public static TagSet SeenAt(string address) => TagSet.From([KeyValuePair.Create(CopyKey, address)]);
-
     /// <summary>Where a copy of the node's machine runs now; null where none does.</summary>
-    public static string? Of(Node node) => node.ReportedTags.Items.GetValueOrDefault(CopyKey);
+    public static string? Of(Node node) => node.Warnings.FirstOrDefault(warning => warning.Kind == NodeWarningKind.Cloned)?.Subject;
 
     /// <summary>What people can do when the node's own machine never comes back; null where it has no copy. The copy has the same certificate, so the node must not be taken out.</summary>
     public static string? Advice(Node node) => Of(node) is { } place
@@ -41,5 +38,5 @@ public static class DiskCopies
         : null;
 
     /// <summary>The tags that people have use for.</summary>
-    public static TagSet Without(TagSet tags) => tags.Without([StartsKey, CopyKey]);
+    public static TagSet Without(TagSet tags) => tags.Without([StartsKey]);
 }

@@ -45,6 +45,11 @@ public sealed record Node
     /// <summary>Tags that the node says of itself; those given by the cluster win.</summary>
     public required TagSet ReportedTags { get; init; }
 
+    /// <summary>Empty before command set 5, when nodes reported their warnings as tags.</summary>
+    public NodeWarnings ReportedWarnings { get; init; } = NodeWarnings.Empty;
+
+    public IEnumerable<NodeWarning> Warnings => ReportedWarnings.Count > 0 ? ReportedWarnings : LegacyWarningTags.Decode(ReportedTags);
+
     public required string Version { get; init; }
 
     /// <summary>The highest version of the command set that its build knows.</summary>

@@ -1,20 +1,16 @@
 namespace Pryvd.Model;
 
-/// <summary>A compose project that runs beside the component that took its place. Its node says so with a tag.</summary>
-/// <param name="Name">In compose.</param>
-/// <param name="IsPodman">Whose containers they are; else docker's.</param>
+/// <summary>A compose project that runs again beside the component that replaced it.</summary>
 public sealed record ReturnedProject(string Name, bool IsPodman)
 {
-    private const string Key = "pryvd.returned";
+    /// <summary>A command that stops the project's containers, whichever compose implementation created them.</summary>
+    public string Command => $"{Engine} stop $({Engine} ps -q --filter label=com.docker.compose.project={Name})";
 
-    private const string Podman = "podman:";
+    public NodeWarning Warning => new(IsPodman ? NodeWarningKind.PodmanProjectRestarted : NodeWarningKind.DockerProjectRestarted, Name);
 
-    /// <summary>Ends its containers, whichever compose has made them.</summary>
-    public string Command => $"{(IsPodman ? "podman" : "docker")} stop $({(IsPodman ? "podman" : "docker")} ps -q --filter label=com.docker.compose.project={Name})";
+    private string Engine => IsPodman ? "podman" : "docker";
 
-    public static TagSet TagOf(IReadOnlyList<ReturnedProject> projects) => projects.Count == 0 ? TagSet.Empty
-        : TagSet.From([KeyValuePair.Create(Key, string.Join(',', projects.Select(project => (project.IsPodman ? Podman : "") + project.Name)))]);
-
-    public static IEnumerable<ReturnedProject> On(Node node) => (node.ReportedTags.Items.GetValueOrDefault(Key) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries)
-        .Select(word => word.StartsWith(Podman, StringComparison.Ordinal) ? new ReturnedProject(word[Podman.Length..], true) : new ReturnedProject(word, false));
+    public static IEnumerable<ReturnedProject> On(Node node) => node.Warnings
+        .Where(warning => warning.Kind is NodeWarningKind.DockerProjectRestarted or NodeWarningKind.PodmanProjectRestarted)
+        .Select(warning => new ReturnedProject(warning.Subject, warning.Kind == NodeWarningKind.PodmanProjectRestarted));
 }

@@ -18,12 +18,12 @@ public sealed class MachineNoticesTests
         var state = world.State;
         foreach (var node in world.State.Nodes.Living)
         {
-            var said = MachineNeed.TagOf([new MachineNeed(MachineNeedKind.Https, $"www.example.com {end.ToUnixTimeSeconds()}")]);
-            state = state with { Nodes = state.Nodes.Put(node with { ReportedTags = said, Certificate = node.Certificate with { NotAfterMs = long.MaxValue } }) };
+            var said = NodeWarnings.From([new NodeWarning(NodeWarningKind.HttpsCertificateExpiring, "www.example.com", end.ToUnixTimeMilliseconds())]);
+            state = state with { Nodes = state.Nodes.Put(node with { ReportedWarnings = said, Certificate = node.Certificate with { NotAfterMs = long.MaxValue } }) };
         }
 
         var early = Assert.Single(NoticeList.Shown(MachineNotices.Of(state, end.AddDays(-3).ToUnixTimeMilliseconds())));
-        Assert.StartsWith("The HTTPS certificate of www.example.com ends on 2027-01-05 and was not renewed", early.Text, StringComparison.Ordinal);
+        Assert.StartsWith("The HTTPS certificate of www.example.com expires on 2027-01-05 and was not renewed", early.Text, StringComparison.Ordinal);
         var late = Assert.Single(NoticeList.Shown(MachineNotices.Of(state, end.AddDays(1).ToUnixTimeMilliseconds())));
         Assert.Equal((false, true), (early.IsOutage, late.IsOutage));
     }

@@ -74,7 +74,7 @@ public sealed class RunningNoticesTests
         world.Settle();
         world.SetState("n1", NodeState.Dead);
         var node = world.State.Nodes.Living.Single();
-        var state = world.State with { Nodes = world.State.Nodes.Put(node with { ReportedTags = DiskCopies.SeenAt("10.0.0.9:7411") }) };
+        var state = world.State with { Nodes = world.State.Nodes.Put(node with { ReportedWarnings = NodeWarnings.From([new NodeWarning(NodeWarningKind.Cloned, "10.0.0.9:7411")]) }) };
 
         Assert.Equal(
             "n1 is dead; core/0 cannot run before it is back. If that machine is off for good, its copy at 10.0.0.9:7411 takes its place after 'systemctl restart pryvd' there; the data of instances is as old as the copy.",

@@ -85,7 +85,7 @@ public sealed class TestNode : IAsyncDisposable
     {
         var node = new TestNode(name);
         var artifacts = ArtifactStore.Of(node.Host);
-        new SessionTasks(node.Host, node.Leader, agent: null, () => Pryvd.Model.TagSet.Empty).Register();
+        new SessionTasks(node.Host, node.Leader, agent: null, () => []).Register();
         node._peers = await PeerListener.StartAsync(node._listen, node.Host, node.Leader, artifacts, streams ?? StreamServer.None, node.Health, node._log.Log);
         var plain = new PlainConnections();
         node._local = LocalListener.Build(node._socket, node.Host, node.Leader, artifacts, node.Health, node._log.Log, plain.Sort, limits);

@@ -54,7 +54,7 @@ internal sealed class Machine : IAsyncDisposable
         Leader = new LeaderCalls(Host);
         var artifacts = ArtifactStore.Of(Host);
         _agent = new IdleAgent(Host, Leader, artifacts);
-        new SessionTasks(Host, Leader, _agent.Agent, () => Pryvd.Model.TagSet.Empty).Register();
+        new SessionTasks(Host, Leader, _agent.Agent, () => []).Register();
         new StateServices(Host, Leader, Pryvd.Agent.Artifacts.ArtifactStore.Of(Host), _log.Log).Register();
         _peers = await PeerListener.StartAsync(_listen, Host, Leader, artifacts, StreamServer.None, new NodeHealth(Host), _log.Log);
         await Host.StartAsync();

@@ -13,11 +13,11 @@ internal sealed class CopyRetention(CopyCatalog catalog)
     /// <summary>Since when this node has run without a leap of the cluster's time.</summary>
     public DateTimeOffset RunningSince { get; set; } = DateTimeOffset.UnixEpoch;
 
-    /// <summary>The copies that may have an instance's last writes: each folder, and the day on which it expires.</summary>
-    public static IReadOnlyList<string> LeftBehind(IEnumerable<DataCopy> copies) =>
+    /// <summary>The copies that may have an instance's last writes.</summary>
+    public static IReadOnlyList<NodeWarning> LeftBehind(IEnumerable<DataCopy> copies) =>
     [
         .. copies.Where(copy => copy is { Role: CopyRole.Retired, Reason: CopyReason.LeftBehind })
-            .Select(copy => copy.ExpiresMs is { } ms ? $"{copy.Folder} {Format(ms, "yyyy-MM-dd")}" : copy.Folder),
+            .Select(copy => new NodeWarning(NodeWarningKind.DataLeftBehind, copy.Folder, copy.ExpiresMs ?? 0)),
     ];
 
     public IReadOnlyList<RetentionDecision> Plan(IReadOnlyList<DataCopy> copies, ClusterState state, DateTimeOffset now) =>

@@ -21,11 +21,11 @@ internal static class MachineLook
     /// <param name="session">Null between two memberships.</param>
     /// <param name="parts">Of the agent; null between two sessions.</param>
     /// <param name="dashboardUntil">When the certificate of the dashboard ends; null where it has none.</param>
-    public static IEnumerable<MachineNeed> Of(ClusterSession? session, AgentParts? parts, DateTimeOffset? dashboardUntil)
+    public static IEnumerable<NodeWarning> Of(ClusterSession? session, AgentParts? parts, DateTimeOffset? dashboardUntil)
     {
         if (File.Exists(RebootFile))
         {
-            yield return new MachineNeed(MachineNeedKind.Reboot);
+            yield return new NodeWarning(NodeWarningKind.RebootRequired);
         }
 
         if (session is null)
@@ -35,7 +35,7 @@ internal static class MachineLook
 
         if (dashboardUntil is { } until && until - session.Time.Now < Soon)
         {
-            yield return new MachineNeed(MachineNeedKind.Certificate, $"{until:yyyy-MM-dd}");
+            yield return new NodeWarning(NodeWarningKind.DashboardCertificateExpiring, "", until.ToUnixTimeMilliseconds());
         }
 
         foreach (var need in parts?.Certificates.Ending ?? [])
@@ -45,12 +45,12 @@ internal static class MachineLook
 
         foreach (var left in parts?.LeftData.All ?? [])
         {
-            yield return new MachineNeed(MachineNeedKind.Data, left);
+            yield return left;
         }
 
         foreach (var instance in parts is null ? [] : OldStandbys(session, parts))
         {
-            yield return new MachineNeed(MachineNeedKind.Standby, $"{instance}");
+            yield return new NodeWarning(NodeWarningKind.StandbyOutdated, $"{instance}");
         }
     }
 

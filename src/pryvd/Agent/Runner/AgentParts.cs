@@ -64,7 +64,7 @@ internal sealed record AgentParts
     /// <summary>Takes the compose projects that run here again after they were taken over.</summary>
     public required Action<IReadOnlyList<ReturnedProject>> TellReturned { get; init; }
 
-    /// <summary>Data of instances that went on elsewhere without it, as <see cref="MachineNeedKind.Data"/> names it.</summary>
+    /// <summary>Data of instances that went on elsewhere without it, as <see cref="NodeWarningKind.DataLeftBehind"/> names it.</summary>
     public LeftData LeftData { get; } = new();
 
     public ServedCertificates Certificates { get; } = new();

@@ -28,17 +28,17 @@ internal sealed class ServedCertificates
     private static readonly TimeSpan Pace = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    private volatile IReadOnlyList<MachineNeed> _ending = [];
+    private volatile IReadOnlyList<NodeWarning> _ending = [];
 
     /// <summary>Those that end soon, or have ended.</summary>
-    public IReadOnlyList<MachineNeed> Ending => _ending;
+    public IReadOnlyList<NodeWarning> Ending => _ending;
 
     public PeriodicTask Periodic(AgentParts parts, Task ended) => new("the check of HTTPS certificates", Pace, _ => CheckProxiesAsync(parts, ended));
 
     private async Task CheckProxiesAsync(AgentParts parts, Task ended)
     {
         var state = parts.Session.Store.Read().State;
-        var found = new List<MachineNeed>();
+        var found = new List<NodeWarning>();
         foreach (var proxy in state.Running.Assignments.On(new NodeId(parts.Session.NodeId)).Where(held => held.Spec.Traffic.Length > 0 && state.Running.IsServing(held)))
         {
             if (proxy.Ports.FirstOrDefault(port => port.Key == Port || port.Value == UsualPort) is { Key: { } name } port)
@@ -52,9 +52,9 @@ internal sealed class ServedCertificates
     }
 
     /// <summary>Asks a proxy, once for each certificate that it has. One that is for other names says nothing: the name may not lead here yet.</summary>
-    internal static async Task<IReadOnlyList<MachineNeed>> LookAsync(string address, int port, IEnumerable<string> hosts, DateTimeOffset now, Task ended)
+    internal static async Task<IReadOnlyList<NodeWarning>> LookAsync(string address, int port, IEnumerable<string> hosts, DateTimeOffset now, Task ended)
     {
-        var (found, seen, judged) = (new List<MachineNeed>(), new List<X509Certificate2>(), new HashSet<X509Certificate2>());
+        var (found, seen, judged) = (new List<NodeWarning>(), new List<X509Certificate2>(), new HashSet<X509Certificate2>());
         foreach (var host in hosts.TakeWhile(_ => !ended.IsCompleted))
         {
             var name = HostPattern.Example(host);
@@ -65,7 +65,7 @@ internal sealed class ServedCertificates
 
             if (seen.Find(known => IsFor(known, name)) is { } own && judged.Add(own) && IsLate(own, now))
             {
-                found.Add(new MachineNeed(MachineNeedKind.Https, $"{HostPattern.Served(host)} {new DateTimeOffset(own.NotAfter).ToUnixTimeSeconds()}"));
+                found.Add(new NodeWarning(NodeWarningKind.HttpsCertificateExpiring, HostPattern.Served(host), new DateTimeOffset(own.NotAfter).ToUnixTimeMilliseconds()));
             }
         }
 

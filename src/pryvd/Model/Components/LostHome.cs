@@ -47,7 +47,7 @@ public static class LostHome
 
     /// <summary>A node keeps such data for longer when the present home is lost, and says so.</summary>
     private static bool HasStill(ClusterState state, Assignment held, Job job, Node node) => state.Backups.GetValueOrDefault($"{held.Instance.First}") < job.ChangedMs
-        && MachineNeed.Of(node).Any(need => need.Kind == MachineNeedKind.Data && need.Detail.Split(' ')[0] == $"{held.Instance}.moved-{job.Id}");
+        && node.Warnings.Any(warning => warning.Kind == NodeWarningKind.DataLeftBehind && warning.Subject == $"{held.Instance}.moved-{job.Id}");
 
     private static string Standby(ClusterState state, Assignment held) =>
         KeeperOf(state, held) is { } node ? $"'pryvd component failover {held.Instance}' {OnStandby} {node.Name}, " : "";

@@ -1,11 +1,12 @@
 using Pryv.Consensus;
+using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
 /// <summary>A row of table nodes, under the node's id.</summary>
 public static class NodeRow
 {
-    public static byte[] Write(Node node) => Public(node)
+    public static byte[] Write(Node node) => WithWarnings(Public(node), node)
         .Tags("own_tags", node.Tags)
         .Tags("reported_tags", node.ReportedTags)
         .Object("certificate", Write(node.Certificate))
@@ -18,7 +19,7 @@ public static class NodeRow
         .End();
 
     /// <summary>What an event shows of a node.</summary>
-    public static string Show(Node node) => Public(node).Tags("tags", node.EffectiveTags).EndText();
+    public static string Show(Node node) => WithWarnings(Public(node), node).Tags("tags", node.EffectiveTags).EndText();
 
     public static Node Read(string key, string json) => RowReader.Read(key, json, row => new Node
     {
@@ -41,6 +42,7 @@ public static class NodeRow
         Cordoned = row.Flag("cordoned"),
         Before = row.Text("before") is { Length: > 0 } before ? ReadState(before) : null,
         OldDisk = row.Has("disk_ms") ? new OldDisk(row.Number("disk_ms"), row.Number("disk_since_ms"), row.Index("disk_since")) : null,
+        ReportedWarnings = row.Has("warnings") ? NodeWarnings.From(row.Objects("warnings", ReadWarning)) : NodeWarnings.Empty,
         Trouble = ReadTrouble(row.OptionalText("trouble"), row.OptionalText("trouble_text")),
     });
 
@@ -66,6 +68,17 @@ public static class NodeRow
         .Number("command_version", node.CommandVersion)
         .OptionalText("trouble", node.Trouble?.Kind.Word() ?? "")
         .OptionalText("trouble_text", node.Trouble?.Text ?? "");
+
+    private static CanonicalJson WithWarnings(CanonicalJson row, Node node) =>
+        node.ReportedWarnings.Count == 0 ? row : row.Objects("warnings", node.ReportedWarnings.Select(Write));
+
+    private static CanonicalJson Write(NodeWarning warning) => new CanonicalJson()
+        .Text("kind", ComponentWords.WordOf(warning.Kind))
+        .OptionalText("subject", warning.Subject)
+        .OptionalNumber("expires_ms", warning.ExpiresMs);
+
+    private static NodeWarning ReadWarning(RowReader row) =>
+        new(row.Choice<NodeWarningKind>("kind"), row.OptionalText("subject"), row.OptionalNumber("expires_ms"));
 
     private static CanonicalJson Write(Certificate certificate) => new CanonicalJson()
         .Text("serial", certificate.Serial)

@@ -32,7 +32,7 @@ public sealed class ServedCertificatesTests
 
         var found = await ServedCertificates.LookAsync("127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port, ["elsewhere.example.com", "under_score.example.com", "www.example.com", "{user}.shop.example.com"], Now, Task.Delay(Timeout.Infinite));
 
-        Assert.Equal(isNamed ? [new MachineNeed(MachineNeedKind.Https, $"www.example.com {Now.AddDays(left).ToUnixTimeSeconds()}")] : [], found);
+        Assert.Equal(isNamed ? [new NodeWarning(NodeWarningKind.HttpsCertificateExpiring, "www.example.com", Now.AddDays(left).ToUnixTimeSeconds() * 1_000)] : [], found);
         listener.Stop();
         await Assert.ThrowsAnyAsync<Exception>(() => serving);
     }

@@ -66,7 +66,7 @@ public sealed class LostNodeTests
         var later = _records.State with { TimeMs = _records.State.TimeMs + LostHome.KeptMs };
         Assert.Equal("", LostHome.Former(later, Core));
 
-        var kept = MachineNeed.TagOf([new MachineNeed(MachineNeedKind.Data, "core/0.moved-1 2026-01-31")]);
+        var kept = LegacyWarningTags.Encode([new NodeWarning(NodeWarningKind.DataLeftBehind, "core/0.moved-1")]);
         later = later with { Nodes = later.Nodes.Put(later.Nodes.FindLiving("n1")! with { ReportedTags = kept }) };
         Assert.NotEqual("", LostHome.Former(later, Core));
         Assert.Equal("", LostHome.Former(later with { Backups = later.Backups.SetItem("core/0", later.TimeMs) }, Core));

@@ -70,7 +70,7 @@ public sealed class FormerHomesTests : IDisposable
         Assert.Single(Tidy(state, Now));
 
         Assert.Contains("until 2026-01-31", Assert.Single(Tidy(state with { Nodes = Nodes.Put(holder with { State = NodeState.Decommissioned }) }, Now)), StringComparison.Ordinal);
-        Assert.Equal(["core/0.moved-17 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()));
+        Assert.Equal(["core/0.moved-17 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()).Select(left => $"{left.Subject} {left.Expires:yyyy-MM-dd}"));
     }
 
     /// <summary>S7: the instance went on elsewhere with a backup or with nothing, so what was written since is nowhere else.</summary>
@@ -83,7 +83,7 @@ public sealed class FormerHomesTests : IDisposable
         state = state with { Jobs = state.Jobs.SetItem(Number, RehomeJob.Of(Make.Core0, null) with { Id = Number, State = JobState.Done }) };
 
         Assert.Contains("homes/core/0.moved-17 until 2026-01-31", Assert.Single(Tidy(state, Now)), StringComparison.Ordinal);
-        Assert.Equal(["core/0.moved-17 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()));
+        Assert.Equal(["core/0.moved-17 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()).Select(left => $"{left.Subject} {left.Expires:yyyy-MM-dd}"));
         Assert.Empty(Tidy(state, Now.AddDays(29)));
         Assert.Equal("newest", File.ReadAllText($"{Home}.moved-17/data"));
         Assert.Single(Tidy(state, Now.AddDays(31)));
@@ -106,7 +106,7 @@ public sealed class FormerHomesTests : IDisposable
         }
 
         Assert.Contains("until 2026-01-31", Assert.Single(Tidy(state, Now)), StringComparison.Ordinal);
-        Assert.Equal([$"core/0.moved-{(wasOff ? Number + 1 : Number)} 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()));
+        Assert.Equal([$"core/0.moved-{(wasOff ? Number + 1 : Number)} 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()).Select(left => $"{left.Subject} {left.Expires:yyyy-MM-dd}"));
         Assert.Empty(Tidy(state, Now.AddDays(29)));
     }
 
@@ -168,7 +168,7 @@ public sealed class FormerHomesTests : IDisposable
         var state = State(MovedOrder with { Node = Other }, JobState.Done);
 
         Tidy(state, Now);
-        Assert.Equal(["core/0.moved-3 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()));
+        Assert.Equal(["core/0.moved-3 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()).Select(left => $"{left.Subject} {left.Expires:yyyy-MM-dd}"));
         Tidy(state, Now.AddDays(31));
         Assert.Empty(Directory.GetFileSystemEntries(Path.GetDirectoryName(Home)!));
     }
