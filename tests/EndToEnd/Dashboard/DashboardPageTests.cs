@@ -158,7 +158,7 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
             await ShowsAsync(page, HostileShown);
             await page.Keyboard.PressAsync("ArrowDown");
             await page.Keyboard.PressAsync("Enter");
-            await ShowsAsync(page, "What it wrote then");
+            await ShowsAsync(page, "Surrounding lines");
             Assert.Contains(HostileShown, await ReadAsync(page, "document.querySelector('#panel .lines [aria-current]').textContent"), StringComparison.Ordinal);
 
             await page.TypeAsync("#summary input", "other/0");
@@ -200,7 +200,7 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
         site.Leader.Pause();
         try
         {
-            await ShowsAsync(page, "No leader: it takes n1. Nothing can be changed, and what runs keeps running, but for what another node may take over. This is what n2 knew ");
+            await ShowsAsync(page, "No leader: an election needs n1. Nothing can be changed. Running instances continue, except those with automatic failover, which stop. This is what n2 knew ");
             Assert.Matches(@"knew \d+ s ago\.$", await ReadAsync(page, "document.getElementById('banner').textContent"));
             await ShowsAsync(page, "talker/0");
         }
@@ -256,7 +256,7 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
                 await page.EvaluateExpressionAsync("location.hash = 'components/idle'");
                 await ShowsAsync(page, "Restart");
                 await ChooseAsync(page, "Restart");
-                await ShowsAsync(page, "The only running instance of idle restarts. Nothing of it serves meanwhile.");
+                await ShowsAsync(page, "The only running instance of idle restarts. The component is unavailable meanwhile.");
                 await ShowsAsync(page, "pryvd component restart idle");
                 await page.Keyboard.PressAsync("Escape");
                 await ShowsAsync(page, "pryvd component restart idle", isWanted: false);

@@ -1,4 +1,4 @@
-// What somebody with a token to operate may do from here. Each action asks once, says what will happen, and shows the command that does the same. None destroys data.
+// The actions that a user with an operate token can run. Each asks for confirmation and shows the equivalent command. None destroys data.
 
 import { get, post } from './api.js';
 import { componentOf } from './cluster.js';
@@ -7,7 +7,7 @@ import { readable, updateOf } from './states.js';
 
 const STALE = { 'mode.stale': true };
 
-// The buttons for a thing; nothing for those who may only look.
+// Returns the action buttons for an object, or none for a read-only user.
 export const actions = (kind, thing, cluster) => {
   const offered = cluster.mayChange ? OF[kind](thing, cluster).filter(Boolean) : [];
   return offered.length === 0 ? [] : [h('div', { class: 'actions' }, offered.map(action => h('button', { type: 'button', onclick: () => (action.open ? action.open().catch(failure => alert(visible(failure.message))) : ask(action)) }, action.label)))];
@@ -25,17 +25,17 @@ const OF = {
     const isScheduled = instances.some(instance => instance.state === 'scheduled');
     const running = instances.filter(instance => instance.wanted).length;
     return [
-      stopped && { label: 'Start', text: `${name} starts, with the data that it had.`, command: `pryvd component start ${name}`, does: change(name, 'start') },
-      !stopped && isScheduled && { label: 'Run now', text: `${name} runs now, besides its set times.`, command: `pryvd component trigger ${name}`, does: change(name, 'restart') },
+      stopped && { label: 'Start', text: `${name} starts with its existing data.`, command: `pryvd component start ${name}`, does: change(name, 'start') },
+      !stopped && isScheduled && { label: 'Run now', text: `${name} runs now, in addition to its schedule.`, command: `pryvd component trigger ${name}`, does: change(name, 'restart') },
       !stopped && !isScheduled && running > 0 && {
         label: 'Restart', command: `pryvd component restart ${name}`, does: change(name, running > 1 ? 'restart_in_turn' : 'restart'),
-        text: running > 1 ? `The ${running} running instances of ${name} restart one after the other, each when the one before is healthy.` : `The only running instance of ${name} restarts. Nothing of it serves meanwhile.`,
+        text: running > 1 ? `The ${running} running instances of ${name} restart one at a time, each after the previous one is healthy.` : `The only running instance of ${name} restarts. The component is unavailable meanwhile.`,
       },
-      updateOf(component).state === 'waiting' && { label: 'Let the update go on', text: `All instances of ${name} get version ${component.version}, one after the other.`, command: `pryvd component promote ${name}`, does: change(name, 'promote') },
-      updateOf(component).state === 'paused' && { label: 'Let the update go on', text: `The update of ${name} goes on where it was paused.`, command: `pryvd component resume ${name}`, does: change(name, 'resume') },
+      updateOf(component).state === 'waiting' && { label: 'Continue the update', text: `All instances of ${name} get version ${component.version}, one at a time.`, command: `pryvd component promote ${name}`, does: change(name, 'promote') },
+      updateOf(component).state === 'paused' && { label: 'Continue the update', text: `The update of ${name} continues where it was paused.`, command: `pryvd component resume ${name}`, does: change(name, 'resume') },
       !stopped && scale(component),
       !stopped && instances.length > 0 && {
-        label: 'Stop', text: `${count(instances.length, 'instance')} of ${name} ${instances.length === 1 ? 'stops' : 'stop'}. Nothing of it serves until it is started again. Its data stays.`,
+        label: 'Stop', text: `${count(instances.length, 'instance')} of ${name} ${instances.length === 1 ? 'stops' : 'stop'}. The component is unavailable until it is started again. Its data is kept.`,
         command: `pryvd component stop ${name}`, does: change(name, 'stop'),
       },
       backup(name),
@@ -52,11 +52,11 @@ const OF = {
 
     const others = [...cluster.nodes.values()].filter(other => other.state === 'ready' && !other.cordoned && other.name !== node).map(other => other.name).sort();
     return [
-      state === 'scheduled' ? { label: 'Run now', text: `${id} runs now, besides its set times.`, command: `pryvd component trigger ${id}`, does: change(id, 'restart') }
-        : wanted && { label: 'Restart', text: `${id} restarts, and does not serve meanwhile.`, command: `pryvd component restart ${id}`, does: change(id, 'restart') },
+      state === 'scheduled' ? { label: 'Run now', text: `${id} runs now, in addition to its schedule.`, command: `pryvd component trigger ${id}`, does: change(id, 'restart') }
+        : wanted && { label: 'Restart', text: `${id} restarts and is unavailable meanwhile.`, command: `pryvd component restart ${id}`, does: change(id, 'restart') },
       others.length > 0 && {
-        label: 'Move', fields: [{ name: 'to', label: 'To', options: [['', 'the node that fits best'], ...others.map(name => [name, name])] }],
-        text: `${id} moves away from ${node} with its data. It stands still for a moment at the end. If it does not become healthy there, it goes on here as before.`,
+        label: 'Move', fields: [{ name: 'to', label: 'To', options: [['', 'the best available node'], ...others.map(name => [name, name])] }],
+        text: `${id} moves away from ${node} with its data. It stops briefly at the end. If it does not become healthy there, the move is rolled back.`,
         command: ({ to }) => `pryvd component move ${id}${to ? ` --to ${to}` : ''}`, does: ({ to }) => post('Jobs/MoveInstance', { instance: id, to }), isJob: true,
       },
       backup(id),
@@ -65,30 +65,30 @@ const OF = {
   node({ name, state, cordoned }) {
     return [
       state === 'ready' && {
-        label: 'Drain', text: `${name} gets nothing new. What may run elsewhere goes there with its data, one instance of a component at a time; the others stay.`,
+        label: 'Drain', text: `${name} gets no new instances. Movable instances go to other nodes with their data, one per component at a time; the others stay.`,
         command: `pryvd node drain ${name}`, does: () => post('Nodes/OperateNode', { node: name, action: 'drain' }), isJob: true,
       },
       (cordoned || ['draining', 'maintenance'].includes(state)) && {
-        label: 'Take back into use', text: `${name} gets instances again.`, command: `pryvd node restore ${name}`, does: () => post('Nodes/OperateNode', { node: name, action: 'restore' }),
+        label: 'Return to service', text: `${name} gets instances again.`, command: `pryvd node restore ${name}`, does: () => post('Nodes/OperateNode', { node: name, action: 'restore' }),
       },
     ];
   },
   var: ({ scope, key, secret }) => [!secret && { label: 'Change', open: () => changeVar(scope, key) }],
   job({ id, state }) {
     return [
-      ['waiting', 'halted'].includes(state) && { label: 'Go on', text: `Job ${id} goes on. A step that failed is tried again.`, command: `pryvd job approve ${id}`, does: () => post('Jobs/ApproveJob', { id }) },
-      { label: 'Cancel this job', text: `Job ${id} ends. What it has done is taken back where that is possible.`, command: `pryvd job cancel ${id}`, does: () => post('Jobs/CancelJob', { id }) },
+      ['waiting', 'halted'].includes(state) && { label: 'Continue', text: `Job ${id} continues. A failed step is retried.`, command: `pryvd job approve ${id}`, does: () => post('Jobs/ApproveJob', { id }) },
+      { label: 'Cancel this job', text: `Job ${id} is cancelled. Its changes are rolled back where possible.`, command: `pryvd job cancel ${id}`, does: () => post('Jobs/CancelJob', { id }) },
     ];
   },
 };
 
-const backup = what => ({ label: 'Back up', text: `A backup of ${what} is made now, while it works.`, command: `pryvd backup create ${what}`, does: () => post('Backups/CreateBackup', { subjects: [what] }), isJob: true });
+const backup = what => ({ label: 'Back up', text: `A backup of ${what} is made now, while it keeps running.`, command: `pryvd backup create ${what}`, does: () => post('Backups/CreateBackup', { subjects: [what] }), isJob: true });
 
 function scale({ name, specJson }) {
   const { count: now, home } = JSON.parse(specJson);
   return now > 0 && {
     label: 'Scale', fields: [{ name: 'count', label: 'Instances', type: 'number', min: 1, max: 1000, value: now }],
-    text: ({ count: wanted }) => `${name} has ${count(now, 'instance')} now${Number(wanted) === now ? '' : `, and ${wanted} then`}. ${Number(wanted) > now && home !== 'anywhere' ? 'New ones begin with an empty folder: they are no copies of the others.' : Number(wanted) < now ? 'The last ones stop, and their data stays on their nodes.' : ''}`,
+    text: ({ count: wanted }) => `${name} has ${count(now, 'instance')} now${Number(wanted) === now ? '' : `, and ${wanted} then`}. ${Number(wanted) > now && home !== 'anywhere' ? 'New instances start with an empty folder; they are not copies of the others.' : Number(wanted) < now ? 'The last ones stop, and their data stays on their nodes.' : ''}`,
     command: ({ count: wanted }) => `pryvd component scale ${name}=${wanted}`, does: ({ count: wanted }) => post('Components/ScaleComponent', { name, count: Number(wanted) }),
   };
 }
@@ -98,7 +98,7 @@ async function rollBack(name) {
   const former = versions.slice(1).map(({ version, reason, fate }) => [version, `v${version}${fate === 'failed' ? `, which failed: ${reason}` : ''}`]);
   ask({
     label: 'Roll back', fields: [{ name: 'version', label: 'To', options: former, value: rollbackTo }],
-    text: `A former version of ${name} comes back as a new one, and is updated to as any other. The component file that somebody keeps stays as it is.`,
+    text: `A previous version of ${name} is deployed again as a new version. Your own component file is not changed.`,
     command: ({ version }) => `pryvd component rollback ${name} --to ${version}`,
     plan: ({ version }) => ({ former: { component: name, version } }),
   });
@@ -108,7 +108,7 @@ async function edit(name) {
   const { file } = await get('Components/GetComponent', { name, withFile: true, ...STALE });
   ask({
     label: 'Edit', fields: [{ name: 'yaml', label: 'Component file', type: 'text', value: file }],
-    text: `This is the component file of ${name}, as the cluster has it. Whoever keeps a copy of it should change that, too.`,
+    text: `This is the component file of ${name} as stored in the cluster. If you keep your own copy, change it too.`,
     command: `pryvd component apply ${name}.yaml`, plan: ({ yaml }) => ({ files: [{ name: `${name}.yaml`, yaml }] }),
   });
 }
@@ -117,19 +117,19 @@ async function changeVar(scope, key) {
   const { var: { json, version } } = await get('Vars/GetVar', { scope, key, ...STALE });
   ask({
     label: 'Change', fields: [{ name: 'json', label: 'Value, as JSON', type: 'text', value: readable(json, 2) }],
-    text: `Files that use ${key} are made anew at once. Instances that have it in their command or environment restart, one after the other.`,
+    text: `Files that use ${key} are rendered again at once. Instances that have it in their command or environment restart, one at a time.`,
     command: `pryvd var set --json${scope === 'cluster' ? '' : ` --scope ${scope}`} ${key}=@FILE`, does: ({ json: value }) => post('Vars/SetVars', { scope, vars: [{ key, json: value, ifVersion: version }] }),
   });
 }
 
-// The button for something new; nothing for those who may only look.
+// Returns the button that creates a component, or none for a read-only user.
 export const newComponent = cluster => (cluster.mayChange ? [h('button', { type: 'button', class: 'new', onclick: () => ask({
   label: 'New component', fields: [{ name: 'yaml', label: 'Component file', type: 'text', value: 'component: redis\nimage: redis:7\n' }],
-  text: 'The file says what shall run. It may name images, and programs that the nodes have; the command line also brings files of your own machine.',
+  text: 'The file describes what to run. It can name images and programs that the nodes already have. To upload files from your own machine, use the command line.',
   command: 'pryvd component apply FILE', plan: ({ yaml }) => ({ files: [{ name: 'the file', yaml }] }), after: ({ components }) => (location.hash = `#components/${components[0]?.name ?? ''}`),
 }) }, 'New component')] : []);
 
-// One question. What has a plan shows it first, and is applied only as it was shown.
+// Opens a confirmation dialog. An action with a plan shows the plan first, and is applied only if the plan is still current.
 function ask({ label, text, command, does, plan, after, fields = [], isJob }) {
   const inputs = fields.map(field => [field.name, input(field)]);
   const values = () => Object.fromEntries(inputs.map(([name, element]) => [name, element.value]));
@@ -138,7 +138,7 @@ function ask({ label, text, command, does, plan, after, fields = [], isJob }) {
   const go = h('button', { type: 'button', class: 'go' }, plan ? 'Show the plan' : label);
   const dialog = h('dialog', { 'aria-label': label }, h('h2', {}, label), what,
     inputs.map(([, element], index) => h('label', {}, fields[index].label, ' ', element)), shown, failure,
-    h('p', { class: 'same' }, 'The same at a terminal: ', line), h('p', { class: 'choice' }, go, h('button', { type: 'button', onclick: () => dialog.close() }, 'Cancel')));
+    h('p', { class: 'same' }, 'Equivalent command: ', line), h('p', { class: 'choice' }, go, h('button', { type: 'button', onclick: () => dialog.close() }, 'Cancel')));
   let [seen, planned] = [null, null];
   const update = () => {
     [what.textContent, line.textContent, failure.textContent, seen] = [said(text), said(command), '', null];
@@ -151,7 +151,7 @@ function ask({ label, text, command, does, plan, after, fields = [], isJob }) {
       planned = await post('Components/PlanComponents', request);
       seen = { ...request, seenVersions: planned.versions };
       shown.replaceChildren(...drawPlan(planned));
-      go.textContent = 'Do it';
+      go.textContent = 'Apply';
       return;
     }
 
@@ -162,7 +162,7 @@ function ask({ label, text, command, does, plan, after, fields = [], isJob }) {
       location.hash = `#jobs/${reply.versions[0]}`;
     }
   };
-  // What is asked for does not change while the answer is on its way.
+  // The inputs are disabled while the request is in flight.
   const fixed = [go, ...inputs.map(([, element]) => element)];
   go.addEventListener('click', async () => {
     fixed.forEach(element => (element.disabled = true));
@@ -170,7 +170,7 @@ function ask({ label, text, command, does, plan, after, fields = [], isJob }) {
     try {
       await work();
     } catch (refused) {
-      // A plan may be refused because the component is another one by now, so the next click shows a new one.
+      // The component may have changed since the plan was made, so the next click shows a new plan.
       update();
       failure.textContent = visible(refused.message);
     } finally {
@@ -188,7 +188,7 @@ function input({ type = 'select', options = [], value, min, max }) {
   const element = type === 'text' ? h('textarea', { rows: 18, spellcheck: 'false' })
     : type === 'number' ? h('input', { type, min, max })
     : h('select', {}, options.map(([key, text]) => h('option', { value: key }, text)));
-  // As it was written: only what is shown to read has its unseen characters written out.
+  // Inputs keep the exact text. Invisible characters are escaped only in read-only text.
   element.value = value ?? element.value;
   return element;
 }

@@ -1,10 +1,10 @@
-// What the address of the page says: #nodes/n1, #components/web, #nodes/web/0. Kinds that a view does not show by itself are written out, as in #events/node:n1.
+// Parses and builds the URL fragment: #nodes/n1, #components/web, #nodes/web/0. A kind other than the view's default is explicit, as in #events/node:n1.
 
 const KINDS = ['node', 'machine', 'component', 'instance', 'event', 'var', 'notice', 'job', 'line', 'host'];
 
 const OWN = { nodes: 'node', components: 'component', users: 'instance', traffic: 'host', logs: 'line', jobs: 'job', events: 'event', vars: 'var' };
 
-// Of what has no kind in its address. Only instances have a slash in their name.
+// Returns the default kind for an id. Only instances have a slash in their name.
 const kindOf = (view, id) => (id.includes('/') && ['node', 'component'].includes(OWN[view]) ? 'instance' : OWN[view]);
 
 export function addressOf(view, key) {
@@ -13,8 +13,8 @@ export function addressOf(view, key) {
   return key ? `#${view}/${encodeURIComponent(text).replaceAll('%2F', '/').replaceAll('%3A', ':')}` : `#${view}`;
 }
 
-// The view, and the key of what is open there: its kind, a colon and its name.
-export function placeOf(address) {
+// Returns the view and the key of the open object, as kind:name.
+export function parseAddress(address) {
   const [, view, text] = /^#?([^/]*)\/?(.*)$/.exec(address);
   const id = decoded(text);
   return [view, !id || KINDS.includes(id.split(':')[0]) && id.includes(':') ? id : `${kindOf(view, id)}:${id}`];
@@ -24,6 +24,6 @@ function decoded(text) {
   try {
     return decodeURIComponent(text);
   } catch {
-    return text; // Typed by a person, with a percent sign of its own.
+    return text; // A hand-typed URL may contain a bare percent sign.
   }
 }

@@ -1,7 +1,7 @@
-// The API of the node that this page came from. Everything is read stale, so that it also answers without a leader.
+// The client for the API of the node that served this page. All reads are stale reads, so they work without a leader.
 
-// A stream says something every ten seconds; one that is silent for longer was cut without a word, as firewalls do.
-const SILENCE = 25000;
+// A stream sends a heartbeat every ten seconds. A longer silence means that the connection was dropped, for example by a firewall.
+const STREAM_TIMEOUT = 25000;
 
 export class ApiError extends Error {
   constructor({ code, message }) {
@@ -15,13 +15,13 @@ export async function get(method, query = {}, signal) {
   return reply.json();
 }
 
-// Changes something, where the reader may; a refusal is thrown.
+// Sends a write request, and throws if it is rejected.
 export async function post(method, message) {
   const reply = await answered(await fetch(`/v1/${method}`, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(message) }));
   return reply.json();
 }
 
-// The messages of a stream, in arrays as they arrive; an error of the server is thrown, and so is its silence.
+// Yields a stream's messages in batches. Throws on a server error or a timeout.
 export async function* stream(method, query, signal) {
   const reply = await ask(method, query, signal, { 'Pryvd-Pulse': '10' });
   const reader = reply.body.pipeThrough(new TextDecoderStream()).getReader();
@@ -50,7 +50,7 @@ export async function* stream(method, query, signal) {
 
 async function soon(answer) {
   let timer;
-  const silence = new Promise((_, fail) => (timer = setTimeout(() => fail(new Error('the connection was lost')), SILENCE)));
+  const silence = new Promise((_, fail) => (timer = setTimeout(() => fail(new Error('the connection was lost')), STREAM_TIMEOUT)));
   try {
     return await Promise.race([answer, silence]);
   } finally {

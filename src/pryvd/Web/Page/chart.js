@@ -1,10 +1,10 @@
-// Figures over time as small pictures: the value under the pointer, and marks where something changed.
+// Small time-series charts that show the value under the pointer and mark events.
 
 import { clock, h, svg } from './dom.js';
 
 const HEIGHT = 100;
 
-// The end of the scale stands above the line.
+// The top of the scale lies above the highest value by this factor.
 const HEADROOM = 1.4;
 
 const UNITS = ['B', 'KB', 'MB', 'GB', 'TB', 'PB'];
@@ -18,7 +18,7 @@ export const short = value => value.toLocaleString('en', { maximumFractionDigits
 
 export const share = (value, most) => `${Math.round(value / most * 100)} %`;
 
-// values: the newest last, below 0 where nothing is known. most: the end of the scale, 0 for that of the values. marks: { timeMs, text }.
+// values: newest last, negative where unknown. most: the top of the scale, or 0 to derive it from the values. marks: { timeMs, text }.
 export function chart({ title, values, most, text, endMs, stepMs, marks }) {
   const known = values.filter(value => value >= 0);
   if (known.length === 0) {
@@ -53,7 +53,7 @@ export function chart({ title, values, most, text, endMs, stepMs, marks }) {
   return h('figure', {}, h('figcaption', {}, h('b', {}, title), value), picture, h('small', { 'aria-hidden': 'true' }, text(top)));
 }
 
-// A line and the ground below it for each stretch without a gap.
+// Returns a line and a filled area for each run of values without a gap.
 function pathsOf(values, top) {
   const stretches = [];
   values.forEach((value, index) => {

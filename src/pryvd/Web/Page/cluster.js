@@ -1,20 +1,20 @@
-// What the node knows of its cluster, kept up to date: first everything, then what the events say has changed.
+// The page's copy of the cluster state. It is loaded once and then updated from events.
 
 import { ApiError, get, stream } from './api.js';
-import { Asked } from './asked.js';
-import { readPresent } from './figures.js';
+import { PolledQuery } from './polling.js';
+import { readCurrent } from './figures.js';
 import { findLines } from './logs.js';
 
 const STALE = { 'mode.stale': true };
-const KEPT_EVENTS = 1000;
-const STATUS_PAUSE = 2000;
+const RETAINED_EVENTS = 1000;
+const STATUS_INTERVAL = 2000;
 const FEWEST_FOR_ALL = 20;
-const HIDDEN_PATIENCE = 30000;
-const MOST_FOUND = 100;
+const HIDDEN_TAB_TIMEOUT = 30000;
+const MAX_FOUND = 100;
 const MEASURED_EVERY = 10000;
 
-// Of a value, as much as a row shows.
-const MOST_OF_VALUE = 300;
+// The number of characters of a value that a row shows.
+const MAX_VALUE_LENGTH = 300;
 
 const NODES = 'nodes';
 const JOBS = 'jobs';
@@ -23,14 +23,14 @@ const VARS = 'vars';
 export class Cluster {
   status = null;
   nodes = new Map();
-  // Found by sources, and not nodes yet.
+  // Machines that discovery has found and that have not joined yet.
   machines = [];
   components = new Map();
   instancesOf = new Map();
   jobs = [];
-  // Fetched while somebody looks at them.
+  // Fetched only while their view is open.
   vars = { answer: [], isOpen: true };
-  // How many each instance has, and those whose name begins as somebody typed. There may be millions.
+  // The user count of each instance, and the users that match the search prefix. There may be millions.
   users;
   // Host names with their instances, and the requests of the last minute.
   traffic;
@@ -38,15 +38,15 @@ export class Cluster {
   logs;
   // Why instances wait for a node, by their ids.
   reasons;
-  // What nodes and instances use now, by their subjects.
+  // The current resource usage of nodes and instances, by subject.
   present;
   events = [];
   // Why the node does not answer; null while it does.
   failure = null;
-  // When it answered last.
+  // The time of the node's last response.
   heard = 0;
   isLoaded = false;
-  // Whether who looks at the page may also change something.
+  // Whether the user may make changes.
   mayChange = false;
 
   #changed;
@@ -57,9 +57,9 @@ export class Cluster {
 
   constructor(changed) {
     this.#changed = changed;
-    [this.users, this.traffic, this.logs] = [findUsers, readTraffic, findLines].map(ask => new Asked(ask, changed));
-    this.reasons = new Asked(explain, changed, MEASURED_EVERY);
-    this.present = new Asked(readPresent, changed, MEASURED_EVERY);
+    [this.users, this.traffic, this.logs] = [findUsers, readTraffic, findLines].map(ask => new PolledQuery(ask, changed));
+    this.reasons = new PolledQuery(explain, changed, MEASURED_EVERY);
+    this.present = new PolledQuery(readCurrent, changed, MEASURED_EVERY);
   }
 
   start() {
@@ -67,10 +67,10 @@ export class Cluster {
     this.#keepWatching();
     let hiding;
     document.addEventListener('visibilitychange', () => {
-      // A browser has few connections to one address, which all its tabs share.
+      // A browser allows only a few connections to one host, shared by all its tabs.
       clearTimeout(hiding);
       if (document.hidden) {
-        hiding = setTimeout(() => this.#watch?.abort(), HIDDEN_PATIENCE);
+        hiding = setTimeout(() => this.#watch?.abort(), HIDDEN_TAB_TIMEOUT);
       }
     });
   }
@@ -94,7 +94,7 @@ export class Cluster {
         }
       }
 
-      await pause(STATUS_PAUSE);
+      await pause(STATUS_INTERVAL);
     }
   }
 
@@ -115,7 +115,7 @@ export class Cluster {
     }
   }
 
-  // The events come first: what the lists miss, the watch tells.
+  // The event position is read first, so the watch delivers every change that the lists miss.
   async #load() {
     this.mayChange = (await get('')).mayChange;
     this.events = (await get('Events/ListEvents', { limit: 200, ...STALE })).events.reverse();
@@ -130,7 +130,7 @@ export class Cluster {
   async #follow() {
     const since = this.events[0]?.position ?? '';
     for await (const events of stream('Events/WatchEvents', { since }, this.#watch.signal)) {
-      this.events = [...events.reverse(), ...this.events].slice(0, KEPT_EVENTS);
+      this.events = [...events.reverse(), ...this.events].slice(0, RETAINED_EVENTS);
       events.forEach(event => this.#note(event.subject));
       this.#answered();
       this.#refreshSoon();
@@ -141,11 +141,11 @@ export class Cluster {
     const [kind, name] = subject.split('/');
     if (kind === 'node' || kind === 'source') {
       this.#dirty.add(NODES);
-      // What its instances are depends on whether it is there.
+      // The state of its instances depends on whether the node is reachable.
       this.instancesOf.get(name)?.forEach(instance => this.#dirty.add(`component/${componentOf(instance)}`));
     } else if (kind === 'instance' || kind === 'component') {
       this.#dirty.add(`component/${name}`);
-      // Whether a node is drained depends on what it still has.
+      // Whether a node is drained depends on the instances that it still has.
       if ([...this.nodes.values()].some(node => node.state === 'draining')) {
         this.#dirty.add(NODES);
       }
@@ -156,7 +156,7 @@ export class Cluster {
     }
   }
 
-  // Whatever the pace of events is, most of the time is left to others.
+  // The delay keeps the page mostly idle, however fast events arrive.
   async #refreshSoon() {
     if (this.#refreshing) {
       return;
@@ -192,7 +192,7 @@ export class Cluster {
     }
 
     if (dirty.delete(VARS)) {
-      this.vars = { answer: await pages('Vars/ListVars', 'vars', { pageSize: 2000, mostCharacters: MOST_OF_VALUE }), isOpen: false };
+      this.vars = { answer: await pages('Vars/ListVars', 'vars', { pageSize: 2000, mostCharacters: MAX_VALUE_LENGTH }), isOpen: false };
     }
 
     if (dirty.size >= FEWEST_FOR_ALL) {
@@ -237,7 +237,7 @@ export class Cluster {
   }
 
   #failed(failure) {
-    // A refusal is an answer, too: of a node that is in no cluster yet, for example.
+    // An API error also counts as a response, for example from a node that is in no cluster yet.
     this.failure = failure instanceof ApiError ? null : failure;
     this.#changed();
   }
@@ -253,7 +253,7 @@ async function explain(ids, signal) {
 async function findUsers(prefix, signal) {
   const { counts } = await get('Users/ListUsers', { pageSize: 1 }, signal);
   const components = prefix ? new Set(counts.map(({ instance }) => componentOf({ id: instance }))) : [];
-  const replies = await Promise.all([...components].map(component => get('Users/ListUsers', { component, prefix, pageSize: MOST_FOUND }, signal)));
+  const replies = await Promise.all([...components].map(component => get('Users/ListUsers', { component, prefix, pageSize: MAX_FOUND }, signal)));
   return { counts, found: replies.flatMap(reply => reply.users) };
 }
 

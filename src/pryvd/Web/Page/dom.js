@@ -1,8 +1,8 @@
-// Elements are made here alone. Text from the cluster only ever becomes text, never markup.
+// All elements are created here. Text from the cluster always becomes a text node, never markup.
 
 export const h = (name, attributes, ...children) => fill(document.createElement(name), attributes, children);
 
-// A part of a picture.
+// Creates an SVG element.
 export const svg = (name, attributes, ...children) => fill(document.createElementNS('http://www.w3.org/2000/svg', name), attributes, children);
 
 function fill(element, attributes, children) {
@@ -19,18 +19,18 @@ function fill(element, attributes, children) {
   return element;
 }
 
-// The shape of a state; its word stands beside it or in its title.
+// Returns the icon of a state. The state's name appears next to it or in its title.
 export function mark(kind, title) {
   return h('i', { class: `mark ${kind}`, ...(title ? { title: visible(title), role: 'img', 'aria-label': visible(title) } : { 'aria-hidden': 'true' }) });
 }
 
-// Characters that cannot be seen, or that turn the direction of writing, are written out.
+// Escapes invisible characters and those that change the writing direction.
 export function visible(text) {
   return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, hidden => (
     { '\n': '\\n', '\t': '\\t', '\r': '\\r' }[hidden] ?? `\\u${hidden.codePointAt(0).toString(16).padStart(4, '0')}`));
 }
 
-// A line that a program wrote: its colours go, tabs and joined characters stay.
+// Removes color codes from a line of output. Tabs and joined characters are kept.
 export function line(text) {
   return text.replace(/\u001b\[[\d;]*m/g, '').replace(/[^\P{Cc}\t]|[\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/gu, visible);
 }

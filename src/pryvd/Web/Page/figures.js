@@ -1,11 +1,11 @@
-// What nodes and instances use: now, in lists, and over the last hour and the last day, as charts.
+// Resource usage of nodes and instances: current values in lists, and charts of the last hour and day.
 
 import { get } from './api.js';
 import { bytes, chart, share, short } from './chart.js';
 import { h } from './dom.js';
 
-const PAUSE = 10_000;
-const MOST_EVENTS = 500;
+const INTERVAL = 10_000;
+const MAX_EVENTS = 500;
 const STALE = { 'mode.stale': true };
 
 const SPANS = { hour: 'Last hour', day: 'Last day' };
@@ -22,21 +22,21 @@ const CHARTS = [
   { title: 'Network', of: 'network', text: speed },
   { title: 'Requests', of: 'requests', text: rate },
   { title: 'Errors', of: 'errors', text: rate },
-  { title: 'Half answered within', of: 'medianSeconds', text: within },
+  { title: 'Median response time', of: 'medianSeconds', text: within },
   { title: '95 % within', of: 'lateSeconds', text: within },
   { title: '99 % within', of: 'slowSeconds', text: within },
 ];
 
-// Events that explain a step in a line.
+// Events that can explain a jump in a chart.
 const MARKS = {
   'instance.placed': event => `placed on ${event.new.node_name ?? 'a node'}`, 'instance.moved': () => 'moved', 'instance.updated': event => `updated to v${event.new.spec_version}`,
-  'instance.restart': () => 'restart asked for', 'instance.stopped': () => 'stopped', 'instance.started': () => 'started', 'instance.promoted': () => 'became primary', 'instance.demoted': () => 'became follower', 'instance.outdated': () => 'older disk',
+  'instance.restart': () => 'restart requested', 'instance.stopped': () => 'stopped', 'instance.started': () => 'started', 'instance.promoted': () => 'became primary', 'instance.demoted': () => 'became follower', 'instance.outdated': () => 'older disk',
   'instance.status': event => ({ starting: 'starts', backoff: 'ended', crash_loop: 'crash loop', unhealthy: 'unhealthy' })[event.new.state],
   'node.state': event => event.new.state ?? event.new, 'node.changed': event => (event.old.version !== event.new.version ? `runs ${event.new.version}` : undefined),
 };
 
-// The present values by their subject.
-export async function readPresent(_, signal) {
+// Returns the current values by subject.
+export async function readCurrent(_, signal) {
   const { figures } = await get('Figures/GetFigures', {}, signal);
   return new Map(figures.map(one => [one.subject, one]));
 }
@@ -45,19 +45,19 @@ const now = (figures, of) => (figures?.[of]?.[0] >= 0 ? figures[of][0] : undefin
 
 const written = (value, text) => (value === undefined ? '' : text(value));
 
-// A processor may be busy; memory and disks that are nearly full are about to stop something.
+// A busy CPU is normal, but nearly full memory or disks are about to cause a failure.
 const levelled = (of, value, most) => ({ text: share(value, most), ...(of !== 'cpu' && value >= 0.9 * most ? { level: 'full', title: 'nearly full' } : of !== 'cpu' && value >= 0.75 * most ? { level: 'filling', title: 'filling up' } : {}) });
 
 export const usageOfNode = figures => [
   ...['cpu', 'memory', 'disk'].map(of => written(now(figures, of), value => levelled(of, value, figures[`${of}Most`]))), written(now(figures, 'network'), speed)];
 
-// Of all these instances together.
+// Returns the total usage of these instances.
 export function usageOfInstances(present, instances) {
   const sum = of => instances.map(instance => now(present?.get(`instance/${instance.id}`), of)).filter(value => value !== undefined).reduce((all, value) => (all ?? 0) + value, undefined);
   return [written(sum('cpu'), short), written(sum('memory'), bytes)];
 }
 
-// Charts of one subject, until somebody looks at something else. A picture that is pointed at stays as it is.
+// Shows the charts of one subject until the panel closes. A chart is not redrawn while the pointer is on it.
 export async function showCharts(subject, host, signal) {
   const [charts, note] = [h('div', { class: 'charts' }), h('p', { class: 'note' })];
   const choice = h('select', { 'aria-label': 'Time' }, Object.entries(SPANS).map(([span, text]) => h('option', { value: span }, text)));
@@ -65,26 +65,26 @@ export async function showCharts(subject, host, signal) {
   host.append(box);
   const draw = async () => {
     const span = choice.value;
-    const [reply, { events }] = await Promise.all([get('Figures/GetFigures', { subject, span }, signal), get('Events/ListEvents', { subject, limit: MOST_EVENTS, ...STALE }, signal)]);
+    const [reply, { events }] = await Promise.all([get('Figures/GetFigures', { subject, span }, signal), get('Events/ListEvents', { subject, limit: MAX_EVENTS, ...STALE }, signal)]);
     if (span === choice.value) {
-      const pictures = picturesOf(subject, reply, marksOf(subject, events));
+      const pictures = chartsOf(subject, reply, marksOf(subject, events));
       charts.replaceChildren(...pictures);
-      note.textContent = pictures.length > 0 ? '' : subject.startsWith('node/') && reply.missing.length > 0 ? 'The node does not answer, so its figures are not known.' : 'Nothing was measured yet.';
+      note.textContent = pictures.length > 0 ? '' : subject.startsWith('node/') && reply.missing.length > 0 ? 'The node is not responding, so its metrics are unavailable.' : 'No metrics yet.';
       box.hidden = false;
     }
   };
   choice.addEventListener('change', draw);
   while (!signal.aborted) {
     if (!document.hidden && !charts.matches(':hover')) {
-      // What fails now may be there the next time, and the panel says enough without it.
+      // The next refresh retries, and the panel is useful without charts.
       await draw().catch(() => undefined);
     }
 
-    await new Promise(done => setTimeout(done, PAUSE));
+    await new Promise(done => setTimeout(done, INTERVAL));
   }
 }
 
-const picturesOf = (subject, { figures: [figures], endMs, stepMs }, marks) => (figures ? CHARTS : []).map(({ title, of, most, text, ofInstance }) => chart({
+const chartsOf = (subject, { figures: [figures], endMs, stepMs }, marks) => (figures ? CHARTS : []).map(({ title, of, most, text, ofInstance }) => chart({
   title, values: figures[of], most: figures[most] ?? 0, text: subject.startsWith('instance/') && ofInstance || text, endMs: Number(endMs), stepMs: Number(stepMs), marks,
 })).filter(Boolean);
 

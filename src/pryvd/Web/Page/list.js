@@ -1,4 +1,4 @@
-// A list of any length, of which only the visible rows are in the page. Rows have one height.
+// A virtual list: only the visible rows are in the DOM. All rows have the same height.
 
 import { h } from './dom.js';
 
@@ -27,7 +27,7 @@ export class List {
     new ResizeObserver(() => host.parentElement.style.setProperty('--bar', `${host.offsetWidth - host.clientWidth}px`)).observe(this.#space);
   }
 
-  // Rows have a key; those with a title are no choice, unless they open something. What somebody looks at stays where it is while rows come and go above it.
+  // Each row has a key. Heading rows can be selected only if they open something. The scroll position stays fixed when rows above it change.
   set(rows) {
     const top = Math.floor(this.#host.scrollTop / this.#height);
     const anchor = this.#host.scrollTop > 0 ? this.#rows[top]?.key : undefined;
@@ -43,7 +43,7 @@ export class List {
   }
 
   select(key) {
-    // The same thing may stand in two rows; the one that was chosen stays so.
+    // An object may appear in two rows; the selected row stays selected.
     this.#active = this.#rows.find(row => row.key === this.#active)?.open === key && key ? this.#active : key;
     this.#render();
   }

@@ -1,6 +1,6 @@
-// The page: which view and panel are open stands in its address, so that links and the browser's buttons work.
+// The page's entry point. The URL holds the open view and panel, so links and browser navigation work.
 
-import { addressOf, placeOf } from './address.js';
+import { addressOf, parseAddress } from './address.js';
 import { Cluster } from './cluster.js';
 import { count, duration, h, mark, visible } from './dom.js';
 import { List } from './list.js';
@@ -21,7 +21,7 @@ function go(key) {
 }
 
 function follow() {
-  const [name, open] = placeOf(location.hash);
+  const [name, open] = parseAddress(location.hash);
   const next = VIEWS[name] ? name : 'nodes';
   if (next !== view) {
     search.value = '';
@@ -37,7 +37,7 @@ function follow() {
   render();
 }
 
-// Many changes at once are one picture.
+// Batches many changes into one redraw.
 function renderSoon() {
   if (!isWaiting) {
     isWaiting = true;
@@ -75,10 +75,10 @@ function whyEmpty(shown, isSearch) {
   }
 
   return cluster[view].isOpen ? 'Searching'
-    : cluster[view].failure?.message ?? (isSearch && !shown.hint ? `Nothing here fits '${search.value}'` : shown.empty);
+    : cluster[view].failure?.message ?? (isSearch && !shown.hint ? `Nothing matches '${search.value}'` : shown.empty);
 }
 
-// What is the same stays, with the focus that it may have.
+// Unchanged elements are kept, so that they keep the focus.
 function replace(host, children) {
   if (host.textContent !== children.map(child => child.textContent).join('')) {
     host.replaceChildren(...children);
@@ -102,10 +102,10 @@ function renderStanding() {
 
 const most = voters => (voters.length > 1 ? `${Math.floor(voters.length / 2) + 1} of ` : '') + voters.join(', ');
 
-// One sentence on what is wrong, one on what it means, one on how old this picture is.
+// Returns the banner: what is wrong, what it means, and how old the displayed data is.
 function warningOf({ status, failure, heard }) {
   if (failure) {
-    return heard ? `${visible(status?.node ?? 'The node')} does not answer. This is what it said ${duration(Date.now() - heard)} ago; the page goes on when it is back.` : 'The node does not answer yet.';
+    return heard ? `${visible(status?.node ?? 'The node')} is not responding. This data is ${duration(Date.now() - heard)} old; the page updates when the node is back.` : 'The node has not responded yet.';
   }
 
   if (!status || (status.quorum && status.state === 'running')) {
@@ -113,11 +113,11 @@ function warningOf({ status, failure, heard }) {
   }
 
   const age = Number(status.info.ageMs);
-  return visible(status.state === 'new' ? "This node is in no cluster. 'pryvd init --cluster NAME' makes one, 'pryvd join PEER --token-file FILE' joins one."
+  return visible(status.state === 'new' ? "This node is not in a cluster. 'pryvd init --cluster NAME' creates one, 'pryvd join PEER --token-file FILE' joins one."
     : status.state === 'joining' ? 'This node is joining its cluster.'
     : status.problem ? `This node has stopped: ${status.problem}`
-    : status.denial ? `The cluster does not accept this node any more. ${status.denial}`
-    : `No leader: it takes ${most(status.members.filter(member => member.role !== 'learner').map(member => member.name))}. Nothing can be changed, and what runs keeps running, but for what another node may take over. This is what ${status.node} knew ${age < 0 ? 'last' : `${duration(age)} ago`}.`);
+    : status.denial ? `The cluster no longer accepts this node. ${status.denial}`
+    : `No leader: an election needs ${most(status.members.filter(member => member.role !== 'learner').map(member => member.name))}. Nothing can be changed. Running instances continue, except those with automatic failover, which stop. This is what ${status.node} knew ${age < 0 ? 'last' : `${duration(age)} ago`}.`);
 }
 
 document.querySelector('nav').append(...tabs.map(([, tab]) => tab));

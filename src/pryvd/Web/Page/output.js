@@ -1,10 +1,10 @@
-// What an instance or a job writes, as it writes it.
+// Streams the output of an instance or a job.
 
 import { clock, h, line } from './dom.js';
 
-const KEPT_LINES = 2000;
+const RETAINED_LINES = 2000;
 
-// The last words of a program may arrive when it has ended.
+// A process's last lines may arrive after it has exited.
 const SLACK = 2000;
 
 // messages come from a stream, linesOf(message) are the lines of one.
@@ -28,7 +28,7 @@ export async function followOutput(messages, linesOf, host, signal) {
   }
 }
 
-// The newest line stays in sight unless somebody reads further up.
+// Keeps the newest line in view unless the user has scrolled up.
 function keepAtEnd(box) {
   let isRead = false;
   const toEnd = () => isRead || box.scrollTo(0, box.scrollHeight);
@@ -38,8 +38,8 @@ function keepAtEnd(box) {
 }
 
 function add(box, lines) {
-  box.append(...lines.slice(-KEPT_LINES).map(one => drawLine(one)));
-  while (box.children.length > KEPT_LINES) {
+  box.append(...lines.slice(-RETAINED_LINES).map(one => drawLine(one)));
+  while (box.children.length > RETAINED_LINES) {
     box.firstChild.remove();
   }
 }
@@ -50,7 +50,7 @@ export function drawLine(one, isChosen = false) {
   return h('div', { class: one.stream, 'aria-current': isChosen && 'true', 'data-ms': one.timeMs }, h('time', {}, Number(one.timeMs) ? clock(one.timeMs) : ''), text);
 }
 
-// Marks what was written within a time, and brings its end into sight.
+// Highlights the lines of a time range and scrolls to its end.
 export function showLines(host, fromMs, toMs) {
   const lines = [...host.querySelectorAll('.lines > div')];
   lines.forEach(one => one.removeAttribute('aria-current'));
@@ -59,16 +59,16 @@ export function showLines(host, fromMs, toMs) {
   chosen.at(-1)?.scrollIntoView({ block: 'center' });
   const note = host.querySelector('.output h3 .note');
   if (note) {
-    note.textContent = chosen.length > 0 ? '' : 'nothing of that run is among the last lines';
+    note.textContent = chosen.length > 0 ? '' : 'the recent output has no lines of that run';
   }
 }
 
-// What a program wrote; of a daemon's entry, which has a category, its message.
+// Returns the text of a line. For a daemon's log entry, which has a category, it returns the message.
 export function textOf({ text, category }) {
   const written = new TextDecoder().decode(Uint8Array.from(atob(text), c => c.charCodeAt(0)));
   try {
     return category ? JSON.parse(written).message ?? written : written;
   } catch {
-    return written; // An entry that was cut off.
+    return written; // The entry was truncated.
   }
 }

@@ -1,4 +1,4 @@
-// What is known of one thing, beside the list. The facts follow the cluster; history and output are fetched when it opens.
+// The details panel beside the list. Its fields follow the cluster; history and output are fetched when it opens.
 
 import { actions } from './actions.js';
 import { ApiError, get, stream } from './api.js';
@@ -7,11 +7,11 @@ import { clock, count, duration, h, mark, since } from './dom.js';
 import { showCharts, usageOfInstances } from './figures.js';
 import { lineOf, logForm, showLine } from './logs.js';
 import { followOutput, showLines } from './output.js';
-import { changeOf, componentKind, componentWord, healthOf, instanceKind, instanceWord, isOver, isTrouble, jobKind, jobName, nodeKind, nodeWord, noticeOn, person, readable, updateOf, whyOf, word, worstFirst } from './states.js';
+import { changeOf, componentKind, componentWord, healthOf, instanceKind, instanceWord, isOver, hasProblem, jobKind, jobName, nodeKind, nodeWord, noticeOn, person, readable, updateOf, whyOf, word, worstFirst } from './states.js';
 
-const MOST_INSTANCES = 200;
+const MAX_INSTANCES = 200;
 const FIRST_LINES = 200;
-const MOST_PAST = 20;
+const MAX_HISTORY = 20;
 const STALE = { 'mode.stale': true };
 
 export class Panel {
@@ -78,20 +78,20 @@ export class Panel {
         this.#title.replaceWith(this.#title = h('h2', {}, TITLE[kind](found)));
       }
 
-      this.#facts.replaceChildren(...(found ? FACTS[kind](found, this.#cluster, this.#linkTo) : [h('p', { class: 'note' }, isLoaded ? 'This is not there any more.' : 'Loading')]));
+      this.#facts.replaceChildren(...(found ? FACTS[kind](found, this.#cluster, this.#linkTo) : [h('p', { class: 'note' }, isLoaded ? 'This no longer exists.' : 'Loading')]));
       if (found && PAST[kind]) {
         this.#showPast(PAST[kind], id, PAST[kind].changesWith(found));
       }
     }
   }
 
-  // Fetched again only when there is more of it.
+  // The history is fetched again only when it has grown.
   async #showPast({ title, read }, id, at) {
     const past = this.#past;
     if (past.at !== at) {
       past.at = at;
       const rows = await read(id).catch(failure => [[failure.message]]);
-      past.at === at && past.box.replaceChildren(h('h3', {}, title), table(rows.slice(0, MOST_PAST)));
+      past.at === at && past.box.replaceChildren(h('h3', {}, title), table(rows.slice(0, MAX_HISTORY)));
     }
   }
 }
@@ -111,12 +111,12 @@ const FIND = {
   host: (cluster, name) => cluster.traffic.answer?.routes.find(route => route.host === name),
 };
 
-// What a part wrote belongs to its instance: wiki/0/db to wiki/0.
+// Maps the output of a part to its instance: wiki/0/db to wiki/0.
 function findInstance(cluster, id) {
   return cluster.components.get(componentOf({ id }))?.instances.find(instance => id === instance.id || id.startsWith(`${instance.id}/`));
 }
 
-// Where the id is none for people.
+// Titles for objects whose id is not readable.
 const TITLE = { event: event => event.subject, var: item => item.key, job: jobName, notice: () => 'Notice', line: line => line.instance ?? line.node };
 
 const FACTS = {
@@ -183,12 +183,12 @@ const FACTS = {
   ],
 };
 
-// Of what runs at set times, the newest first. Each leads to what it wrote.
+// The runs of a scheduled instance, newest first. Each links to its output.
 const runs = past => (past.length === 0 ? [] : [h('h3', {}, 'Last runs'), h('ul', { class: 'runs' }, past.map(run => h('li', {},
-  h('button', { type: 'button', title: 'Show what it wrote', onclick: event => showLines(event.target.closest('#panel'), Number(run.startMs), Number(run.endMs)) },
+  h('button', { type: 'button', title: 'Show its output', onclick: event => showLines(event.target.closest('#panel'), Number(run.startMs), Number(run.endMs)) },
     mark(run.failure ? 'bad' : 'good'), ` ${clock(run.startMs)}, took ${run.endMs - run.startMs < 1000 ? `${run.endMs - run.startMs} ms` : duration(run.endMs - run.startMs)}`, run.failure ? `: ${run.failure}` : ''))))]);
 
-// What it was before, the newest first.
+// The object's history, newest first.
 const PAST = {
   node: {
     title: 'History', changesWith: node => nodeWord(node),
@@ -211,11 +211,11 @@ const MORE = {
     host.append(next);
     const following = followParts(findInstance(cluster, id)?.parts ?? [], id, host, signal);
     if (cluster.status?.quorum !== false) {
-      // The leader alone knows.
+      // Only the leader knows this.
       const why = await get('Components/ExplainInstance', { instance: id }, signal);
       const { restarts, standby } = why.instance ?? {};
       next.append(...(restarts ? [h('p', {}, `Ended unasked ${count(restarts.count, 'time')} within a day, last at ${clock(restarts.lastMs)}: ${restarts.last}`)] : []));
-      next.append(...(standby ? [h('p', {}, `Standby on ${standby.node}${Number(standby.momentMs) ? `, with the data of ${clock(standby.momentMs)}` : ', not whole yet'}${standby.problem ? `: ${standby.problem}` : ''}`)] : []));
+      next.append(...(standby ? [h('p', {}, `Standby on ${standby.node}${Number(standby.momentMs) ? `, with the data of ${clock(standby.momentMs)}` : ', not complete yet'}${standby.problem ? `: ${standby.problem}` : ''}`)] : []));
       next.append(...(why.next.length > 0 ? [h('h3', {}, 'Next'), ...why.next.map(text => h('p', {}, text))] : []));
     }
 
@@ -228,7 +228,7 @@ const MORE = {
 const followInstance = (source, host, signal) =>
   followOutput(stream('Logs/ReadLogs', { instance: source, tail: FIRST_LINES, follow: true }, signal), message => message.lines, host, signal);
 
-// One part at a time: a browser has few connections to one address.
+// Follows one part at a time, because a browser allows only a few connections to one host.
 function followParts(parts, id, host, signal) {
   if (parts.length === 0) {
     return followInstance(id, host, signal);
@@ -246,12 +246,12 @@ function followParts(parts, id, host, signal) {
   return show(parts[0]);
 }
 
-const commandsOf = ({ id, state }) => h('p', { class: 'note' }, `${['waiting', 'halted'].includes(state) ? `'pryvd job approve ${id}' lets it go on, ` : ''}'pryvd job cancel ${id}' ends it.`);
+const commandsOf = ({ id, state }) => h('p', { class: 'note' }, `${['waiting', 'halted'].includes(state) ? `'pryvd job approve ${id}' continues it, ` : ''}'pryvd job cancel ${id}' cancels it.`);
 
 const facts = values => h('dl', {}, Object.entries(values).filter(([, value]) => value).flatMap(([name, value]) => [h('dt', {}, name), h('dd', {}, value)]));
 
-// Finds also what a node collected elsewhere that does not answer any more.
-const searchLink = source => h('a', { href: '#logs', onclick: () => logForm.lookFor(source) }, 'search what was collected');
+// The search also finds the collected lines of a node that is no longer reachable.
+const searchLink = source => h('a', { href: '#logs', onclick: () => logForm.lookFor(source) }, 'search the collected logs');
 
 // Subjects are written as kind/name.
 function subjectLink(subject, linkTo) {
@@ -262,11 +262,11 @@ function subjectLink(subject, linkTo) {
 const stated = (kind, text) => h('span', {}, mark(kind), text);
 
 function instances(all, cluster, linkTo, end) {
-  const shown = [...all].sort(worstFirst).slice(0, MOST_INSTANCES);
+  const shown = [...all].sort(worstFirst).slice(0, MAX_INSTANCES);
   return [
     h('h3', {}, count(all.length, 'instance')),
     h('ul', {}, shown.map(instance => h('li', {}, h('a', { href: linkTo(`instance:${instance.id}`) },
-      mark(instanceKind(instance)), h('b', {}, instance.id), h('span', {}, `${instanceWord(instance)} ${instance.role ?? ''}`.trim()), h('span', {}, isTrouble(instance) ? whyOf(cluster, instance) : instance.detail), h('span', { 'data-used-by': instance.id }), h('span', {}, end(instance)))))),
+      mark(instanceKind(instance)), h('b', {}, instance.id), h('span', {}, `${instanceWord(instance)} ${instance.role ?? ''}`.trim()), h('span', {}, hasProblem(instance) ? whyOf(cluster, instance) : instance.detail), h('span', { 'data-used-by': instance.id }), h('span', {}, end(instance)))))),
     all.length > shown.length ? h('p', { class: 'note' }, `${count(all.length - shown.length, 'more', 'more')}: search for them among the nodes.`) : '',
   ].filter(Boolean);
 }
@@ -283,5 +283,5 @@ function valueOf({ scope, key, json, cut }) {
   return box;
 }
 
-// JSON over several lines, each made safe by itself.
+// Formats JSON over several lines, and escapes each line separately.
 const linesOf = json => readable(json, 2).split('\n').map(one => h('div', {}, one));

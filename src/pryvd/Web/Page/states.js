@@ -1,4 +1,4 @@
-// What states mean for an operator: the kind decides shape and colour, the word says it.
+// Maps states to their display: a kind, which decides shape and color, and a label.
 
 const INSTANCE = {
   healthy: 'good', done: 'good', scheduled: 'good', stopped: 'idle',
@@ -15,14 +15,14 @@ const RANK = { bad: 0, unknown: 1, busy: 2, idle: 3, good: 4 };
 
 export const word = state => state.replaceAll('_', ' ');
 
-// Between two runs at set times an instance is as well as its last run was.
+// Between scheduled runs, an instance has the status of its last run.
 const hasFailed = ({ state, runs }) => state === 'scheduled' && Boolean(runs?.[0]?.failure);
 
 export const instanceKind = instance => (hasFailed(instance) ? 'bad' : INSTANCE[instance.state] ?? 'unknown');
 
 export const instanceWord = instance => (hasFailed(instance) ? 'last run failed' : word(instance.state));
 
-// Why it is in trouble, without the words of its state. Of those without a node the leader says it.
+// Returns why an instance has a problem. For an instance without a node, the leader gives the reason.
 export const whyOf = (cluster, instance) => (hasFailed(instance) ? instance.runs[0].failure : instance.detail) || cluster.reasons.answer?.get(instance.id) || instance.missing || instance.reason;
 
 export const nodeKind = node => (node.drained || (node.cordoned && node.state === 'ready') ? 'idle' : NODE[node.state] ?? 'busy');
@@ -32,7 +32,7 @@ export const nodeWord = node =>
 
 export const jobKind = job => JOB[job.state] ?? 'unknown';
 
-// Subjects are written as kind/name. One without a name only keeps other jobs out.
+// Subjects are written as kind/name. A subject without a name is only a lock against other jobs.
 export const jobName = job => [job.kind, job.subjects.filter(subject => subject.includes('/')).map(subject => subject.slice(subject.indexOf('/') + 1)).join(', ')].join(' ').trim();
 
 // User 0 of each machine is root.
@@ -40,30 +40,30 @@ export const person = actor => actor.replace(/^0@/, 'root@');
 
 export const isOver = job => ['done', 'failed', 'cancelled'].includes(job.state);
 
-export const isWell = instance => instanceKind(instance) === 'good';
+export const isHealthy = instance => instanceKind(instance) === 'good';
 
-// Who has the writes, where an instance has copies.
+// Returns the role of an instance that has replicas.
 export const roleOf = instance => (instance.role === 'primary' ? ' primary' : '');
 
-// What the cluster says of a thing, with what to do.
+// Returns the cluster's alert about an object.
 export const noticeOn = (cluster, subject) => (cluster.status?.needs ?? []).filter(need => need.subject === subject).map(need => need.text).join(' ');
 
-// What needs a look: not what is stopped on purpose or on its way, but what waits for a node.
-export const isTrouble = instance => ['bad', 'unknown'].includes(instanceKind(instance)) || (instance.state === 'pending' && !instance.node);
+// An instance that waits for a node counts as a problem. One that is starting or was stopped on purpose does not.
+export const hasProblem = instance => ['bad', 'unknown'].includes(instanceKind(instance)) || (instance.state === 'pending' && !instance.node);
 
 export const worstFirst = (one, other) => RANK[instanceKind(one)] - RANK[instanceKind(other)];
 
 const UPDATE = { halted: 'bad', waiting: 'unknown', paused: 'unknown', rolled_back: 'unknown', rolling_back: 'busy', restarting: 'busy', updating: 'busy' };
 
-// How far the cluster is with a new version or a restart of a component, in its own words.
+// Returns the progress of a component's update or restart.
 export function updateOf({ update }) {
   return update ? { kind: UPDATE[update.state] ?? 'busy', state: word(update.state), text: `${word(update.state)}: ${update.detail}`, detail: update.detail } : { kind: 'good', state: '', text: '', detail: '' };
 }
 
-// What an update waits for: an instance that has its turn, before those that are still to have it.
+// Returns the instance that an update waits for. An instance that is being updated comes before those that are queued.
 export function obstacleOf(component) {
   const missing = component.instances.filter(instance => instance.missing);
-  const found = missing.find(instance => !isWell(instance)) ?? missing[0];
+  const found = missing.find(instance => !isHealthy(instance)) ?? missing[0];
   return found ? `${found.id} ${found.missing}` : '';
 }
 
@@ -71,9 +71,9 @@ export function componentWord(component) {
   return component.deleting ? 'deleting' : !component.stopped ? '' : component.instances.some(instance => ['healthy', 'unhealthy', 'starting'].includes(instance.state)) ? 'stopping' : 'stopped';
 }
 
-// How many of its instances are well, and what the others are.
+// Summarizes how many instances are healthy, and the states of the others.
 export function healthOf(component) {
-  const others = component.instances.filter(instance => !isWell(instance)).sort(worstFirst);
+  const others = component.instances.filter(instance => !isHealthy(instance)).sort(worstFirst);
   return [`${component.instances.length - others.length} of ${component.instances.length} healthy`, ...new Set(others.map(instanceWord))].join(', ');
 }
 
@@ -84,7 +84,7 @@ export function componentKind(component) {
     : ['bad', 'unknown', 'busy'].find(kind => kinds.includes(kind)) ?? 'good';
 }
 
-// What an event changed: the fields that differ; of something new, what a person would ask for.
+// Describes an event: the changed fields, or the main fields of a new object.
 export function changeOf(event) {
   const [before, after] = [parse(event.old), parse(event.new)];
   if (after === undefined) {
@@ -102,7 +102,7 @@ export function changeOf(event) {
     : after.reason || [...fresh].filter(([key, value]) => !key.startsWith('spec.') && text(value) && value !== false).map(([key, value]) => `${word(key)} ${text(value)}`).join(', ');
 }
 
-// JSON as a person writes it: without escapes that are not needed, and with every digit.
+// Formats JSON without unnecessary escapes, and keeps all digits of numbers.
 export function readable(json, indent) {
   try {
     return JSON.stringify(JSON.parse(json, (_, value, context) => (typeof value === 'number' && context && JSON.rawJSON ? JSON.rawJSON(context.source) : value)), null, indent);
@@ -111,12 +111,12 @@ export function readable(json, indent) {
   }
 }
 
-// Ids and counters of the daemon, which its own words say better.
+// Internal ids and counters, which are hidden from the description.
 const INNER = new Set(['id', 'instance', 'node', 'member', 'generation', 'spec_version', 'run_version', 'restart', 'given_ms', 'seen_ms', 'runs', 'command_version', 'cluster_version', 'wanted', 'before']);
 
 const isObject = value => value !== null && typeof value === 'object' && !Array.isArray(value);
 
-// Those of inner objects with their path.
+// Flattens nested objects into fields with their paths.
 const fields = (value, path = '') => new Map(Object.entries(isObject(value) ? value : {}).filter(([key]) => path || !INNER.has(key))
   .flatMap(([key, one]) => (isObject(one) ? [...fields(one, `${path}${key}.`)] : [[`${path}${key}`, one]])));
 

@@ -1,39 +1,39 @@
-// The lists: which rows each view has, and how a row looks. All have five cells: mark or time, name, state, text, and what stands at the end. Before the text, some say what is used.
+// The list views and their rows. Every row has five cells: icon or time, name, state, text, and a last column. Some also show resource usage.
 
 import { newComponent } from './actions.js';
 import { clock, count, h, line, mark, since } from './dom.js';
 import { usageOfInstances, usageOfNode, within } from './figures.js';
 import { logForm, logRows } from './logs.js';
 import {
-  changeOf, componentKind, componentWord, instanceKind, instanceWord, isOver, isTrouble, isWell, jobKind, jobName, nodeKind, nodeWord, noticeOn, obstacleOf, person, readable, roleOf, updateOf, whyOf, word, worstFirst,
+  changeOf, componentKind, componentWord, instanceKind, instanceWord, isOver, hasProblem, isHealthy, jobKind, jobName, nodeKind, nodeWord, noticeOn, obstacleOf, person, readable, roleOf, updateOf, whyOf, word, worstFirst,
 } from './states.js';
 
-const MOST_NAMED = 4;
-const MOST_MARKS = 30;
-const MOST_TROUBLES = 12;
+const MAX_NAMED = 4;
+const MAX_MARKS = 30;
+const MAX_PROBLEMS = 12;
 
-// Kinds of notices that say more of a thing than its state does.
+// Kinds of alerts that say more about an object than its state does.
 const OF_THEIR_OWN = ['backup', 'standby', 'certificate', 'reboot', 'machine'];
 
 const OF_NODE = ['CPU', 'Memory', 'Disk', 'Network'];
 
-// What a view asks for itself, while it is open, it seeks. The rows of nodes have their headings themselves.
+// seek fetches a view's own data while the view is open. The rows of nodes have their own headings.
 export const VIEWS = {
-  nodes: { name: 'Nodes', columns: [], rows: nodeRows, summary: nodeSummary, seek: seekPresent, empty: 'No nodes' },
+  nodes: { name: 'Nodes', columns: [], rows: nodeRows, summary: nodeSummary, seek: pollCurrent, empty: 'No nodes' },
   components: {
-    name: 'Components', columns: ['', 'Component', 'Healthy', 'Remarks', 'Version'], usage: ['Cores', 'Memory'], rows: componentRows, summary: cluster => [h('b', {}, count(cluster.components.size, 'component')), ...newComponent(cluster)], seek: seekPresent,
-    empty: "No components yet: 'pryvd component apply FILE' runs one, 'pryvd component import compose.yaml' makes the file of a compose project",
+    name: 'Components', columns: ['', 'Component', 'Healthy', 'Remarks', 'Version'], usage: ['Cores', 'Memory'], rows: componentRows, summary: cluster => [h('b', {}, count(cluster.components.size, 'component')), ...newComponent(cluster)], seek: pollCurrent,
+    empty: "No components yet: 'pryvd component apply FILE' runs one, 'pryvd component import compose.yaml' converts a compose project",
   },
-  users: { name: 'Users', columns: ['', 'Name', 'Lives in', 'Node', ''], rows: userRows, summary: userSummary, seek: (cluster, text) => cluster.users.seek(text), empty: "No users: 'pryvd user add NAME' gives one a home" },
+  users: { name: 'Users', columns: ['', 'Name', 'Instance', 'Node', ''], rows: userRows, summary: userSummary, seek: (cluster, text) => cluster.users.seek(text), empty: "No users: 'pryvd user add NAME' assigns one to an instance" },
   traffic: {
     name: 'Traffic', columns: ['', 'Instance', 'Requests', 'Last minute', 'Proxy'], rows: trafficRows, summary: trafficSummary, seek: cluster => cluster.traffic.seek(''),
     empty: "No host names: component files name them under 'routes'",
   },
   logs: {
     name: 'Logs', hint: 'Text in a line', columns: ['Time', 'From', '', 'Line', ''], rows: logRows, summary: cluster => logForm.show(cluster),
-    seek: (cluster, text) => cluster.logs.seek(logForm.question(cluster, text)), empty: 'Nothing was found. Capital letters count.',
+    seek: (cluster, text) => cluster.logs.seek(logForm.question(cluster, text)), empty: 'Nothing was found. The search is case-sensitive.',
   },
-  jobs: { name: 'Jobs', one: 'job', columns: ['', 'Job', 'State', 'Step', 'Age'], rows: jobRows, empty: 'No jobs: draining a node is one, for example' },
+  jobs: { name: 'Jobs', one: 'job', columns: ['', 'Job', 'State', 'Step', 'Age'], rows: jobRows, empty: 'No jobs. Moves, backups and drains appear here.' },
   events: { name: 'Events', one: 'event', columns: ['Time', 'Subject', 'What', 'Change', 'By'], rows: eventRows, empty: 'No events' },
   vars: { name: 'Variables', one: 'variable', columns: ['', 'Variable', 'Scope', 'Value', 'Version'], rows: varRows, seek: cluster => cluster.seekVars(), empty: "No variables: 'pryvd var set KEY=VALUE' sets one" },
 };
@@ -55,14 +55,14 @@ export function draw(row) {
   ];
 }
 
-// Those in trouble by name, the others by their marks alone.
+// Instances with problems are shown by name, and the others only by their icon.
 function drawInstances(instances) {
   const sorted = [...instances].sort(worstFirst);
-  const named = sorted.slice(0, sorted.length <= MOST_NAMED ? MOST_NAMED : sorted.slice(0, MOST_NAMED).filter(one => !isWell(one)).length);
-  const marks = sorted.slice(named.length, named.length + MOST_MARKS);
+  const named = sorted.slice(0, sorted.length <= MAX_NAMED ? MAX_NAMED : sorted.slice(0, MAX_NAMED).filter(one => !isHealthy(one)).length);
+  const marks = sorted.slice(named.length, named.length + MAX_MARKS);
   const left = sorted.length - named.length - marks.length;
   return [
-    ...named.map(one => h('span', { class: 'chip', 'data-open': `instance:${one.id}` }, mark(instanceKind(one)), `${one.id}${isWell(one) ? '' : ` ${instanceWord(one)}`}${roleOf(one)}`)),
+    ...named.map(one => h('span', { class: 'chip', 'data-open': `instance:${one.id}` }, mark(instanceKind(one)), `${one.id}${isHealthy(one) ? '' : ` ${instanceWord(one)}`}${roleOf(one)}`)),
     ...marks.map(one => h('span', { class: 'dot', 'data-open': `instance:${one.id}` }, mark(instanceKind(one), `${one.id} ${instanceWord(one)}${roleOf(one)}`))),
     left > 0 ? `+${left}` : '',
   ];
@@ -71,7 +71,7 @@ function drawInstances(instances) {
 function nodeRows(cluster, search, isSearch) {
   const roles = new Map(cluster.status?.members?.map(member => [member.name, member.leader ? 'leader' : member.role]));
   const places = Map.groupBy([...cluster.nodes.values()].sort(byName), node => node.datacenter);
-  const rows = [...troubles(cluster, search, isSearch), ...underWay(cluster, search), ...firstSteps(cluster, isSearch)];
+  const rows = [...problems(cluster, search, isSearch), ...underWay(cluster, search), ...firstSteps(cluster, isSearch)];
   for (const [place, nodes] of [...places].sort(([one], [other]) => one.localeCompare(other))) {
     const shown = nodes.flatMap(node => nodeRow(cluster, node, roles.get(node.name) ?? '', search) ?? []);
     if (shown.length > 0) {
@@ -89,20 +89,20 @@ function machineRow(machine) {
   return { key: `machine:${machine.name}`, kind: 'idle', name: machine.name, state, text: `${machine.address}, listed by ${machine.source}`, end: '' };
 }
 
-// A search that fits the node shows it whole; one that fits only instances shows those.
+// A search that matches the node shows all its instances. Otherwise only the matching instances are shown.
 function nodeRow(cluster, node, role, search) {
   const instances = cluster.instancesOf.get(node.name) ?? [];
   const tags = Object.entries(node.tags).map(([key, value]) => `${key}=${value}`);
   const isWhole = search([node.name, nodeWord(node), role, node.datacenter, node.group, node.address, node.version, ...node.duties, ...tags].join(' '));
   const found = isWhole ? instances : instances.filter(instance => search(`${instance.id} ${instanceWord(instance)}`));
   return isWhole || found.length > 0
-    ? { key: `node:${node.name}`, kind: nodeKind(node), name: node.name, state: role ? `${nodeWord(node)}, ${role}` : nodeWord(node), usage: usageOfNode(cluster.present.answer?.get(`node/${node.name}`)), instances: found, end: found.length > MOST_NAMED ? found.length : '' }
+    ? { key: `node:${node.name}`, kind: nodeKind(node), name: node.name, state: role ? `${nodeWord(node)}, ${role}` : nodeWord(node), usage: usageOfNode(cluster.present.answer?.get(`node/${node.name}`)), instances: found, end: found.length > MAX_NAMED ? found.length : '' }
     : undefined;
 }
 
-// What an operator who was just woken up wants to see first.
-function troubles(cluster, search, isSearch) {
-  const instances = [...cluster.components.values()].flatMap(component => component.instances).filter(isTrouble).sort(worstFirst);
+// The problems, which are shown first.
+function problems(cluster, search, isSearch) {
+  const instances = [...cluster.components.values()].flatMap(component => component.instances).filter(hasProblem).sort(worstFirst);
   const nodes = [...cluster.nodes.values()].filter(node => ['bad', 'unknown'].includes(nodeKind(node)));
   const standing = [...cluster.components.values()].filter(component => ['bad', 'unknown'].includes(updateOf(component).kind));
   const named = [...nodes.map(node => node.name), ...instances.map(instance => instance.id), ...standing.map(component => `The update of ${component.name}`), 'Job'];
@@ -113,17 +113,17 @@ function troubles(cluster, search, isSearch) {
       .map(job => ({ ...jobRow(job), key: `!job:${job.id}`, open: `job:${job.id}` })),
     ...instances.map(instance => ({ key: `!instance:${instance.id}`, open: `instance:${instance.id}`, kind: instanceKind(instance), name: instance.id, state: instanceWord(instance), text: whyOf(cluster, instance), end: instance.node || 'no node' })),
   ];
-  // What has a row already needs no second one.
+  // Skips alerts about objects that already have a row.
   const notices = (cluster.status?.quorum ? cluster.status.needs : []).map(noticeRow).filter(row => !(things.some(thing => thing.open === row.open) && !OF_THEIR_OWN.includes(row.state)) && !named.some(name => row.text.startsWith(`${name} `)));
   const rows = [...things, ...notices].filter(row => search(`${row.name} ${row.state} ${row.text} ${row.end}`));
-  const most = isSearch ? rows.length : MOST_TROUBLES;
+  const most = isSearch ? rows.length : MAX_PROBLEMS;
   return rows.length === 0 ? [] : [
-    { key: 'trouble', title: 'Needs a look', text: rows.length > most ? `${most} of ${rows.length}; choose a state above to see the others` : '' },
+    { key: 'trouble', title: 'Alerts', text: rows.length > most ? `${most} of ${rows.length}; choose a state above to see the others` : '' },
     ...rows.slice(0, most),
   ];
 }
 
-// A click leads to the thing itself, where it has a place of its own.
+// A click opens the affected object, if it has a panel.
 function noticeRow({ kind, subject, text, outage, passing }, index) {
   const [type, ...name] = subject.split('/');
   return {
@@ -132,20 +132,20 @@ function noticeRow({ kind, subject, text, outage, passing }, index) {
   };
 }
 
-// Why instances have no node, the leader alone knows.
-function seekPresent(cluster) {
+// Only the leader knows why instances have no node.
+function pollCurrent(cluster) {
   cluster.present.seek('');
-  const waiting = [...cluster.components.values()].flatMap(component => component.instances).filter(instance => instance.state === 'pending' && !instance.node).slice(0, MOST_TROUBLES).map(instance => instance.id);
+  const waiting = [...cluster.components.values()].flatMap(component => component.instances).filter(instance => instance.state === 'pending' && !instance.node).slice(0, MAX_PROBLEMS).map(instance => instance.id);
   if (waiting.length > 0 && cluster.status?.quorum) {
     cluster.reasons.seek(waiting);
   }
 }
 
-// What a new cluster lacks, and the command for it.
+// The first steps for a new cluster, with their commands.
 function firstSteps(cluster, isSearch) {
   const steps = [
     ['Run a service', 'pryvd component apply FILE'],
-    ['Bring a compose project', 'pryvd component import compose.yaml > FILE'],
+    ['Import a compose project', 'pryvd component import compose.yaml > FILE'],
     ...(cluster.nodes.size === 1 ? [['Add a node', 'pryvd token create']] : []),
   ];
   return cluster.components.size > 0 || isSearch ? [] : [{ key: 'steps', title: 'Next steps', text: '' }, ...steps.map(([name, text]) => ({ key: `step:${name}`, open: '', kind: 'idle', name, state: '', text, end: '' }))];
@@ -157,7 +157,7 @@ function underWay(cluster, search) {
     ...[...cluster.components.values()].filter(component => updateOf(component).kind === 'busy')
       .map(component => ({ key: `~component:${component.name}`, open: `component:${component.name}`, kind: 'busy', name: component.name, state: updateOf(component).text, text: obstacleOf(component), end: `v${component.version}` })),
   ].filter(row => search(`${row.name} ${row.state} ${row.text} ${row.end}`));
-  return rows.length === 0 ? [] : [{ key: 'way', title: 'Under way', text: '' }, ...rows.slice(0, MOST_TROUBLES)];
+  return rows.length === 0 ? [] : [{ key: 'way', title: 'Under way', text: '' }, ...rows.slice(0, MAX_PROBLEMS)];
 }
 
 function nodeSummary(cluster) {
@@ -176,7 +176,7 @@ function componentRows(cluster, search) {
     key: `component:${component.name}`,
     kind: componentKind(component),
     name: component.name,
-    state: componentWord(component) || `${component.instances.filter(isWell).length} of ${component.instances.length}`,
+    state: componentWord(component) || `${component.instances.filter(isHealthy).length} of ${component.instances.length}`,
     usage: usageOfInstances(cluster.present.answer, component.instances),
     text: remarkOf(cluster, component),
     end: `v${component.version}`,
@@ -186,12 +186,12 @@ function componentRows(cluster, search) {
 function remarkOf(cluster, component) {
   const update = updateOf(component).text;
   return (update ? [update, obstacleOf(component)].filter(Boolean)
-    : component.instances.filter(instance => isTrouble(instance) || roleOf(instance)).sort(worstFirst).slice(0, 3).map(instance => remarkOn(instance, whyOf(cluster, instance)))).join(', ');
+    : component.instances.filter(instance => hasProblem(instance) || roleOf(instance)).sort(worstFirst).slice(0, 3).map(instance => remarkOn(instance, whyOf(cluster, instance)))).join(', ');
 }
 
-const remarkOn = (instance, why) => `${instance.id}${isWell(instance) ? ' is' : ` ${instanceWord(instance)}`}${roleOf(instance)}${isTrouble(instance) && why ? `: ${why}` : ''}`;
+const remarkOn = (instance, why) => `${instance.id}${isHealthy(instance) ? ' is' : ` ${instanceWord(instance)}`}${roleOf(instance)}${hasProblem(instance) && why ? `: ${why}` : ''}`;
 
-// All instances that have users; with a search, the users whose name begins so.
+// Lists all instances that have users; with a search, the users whose name starts with the text.
 function userRows(cluster, search, isSearch) {
   const instances = byId(cluster);
   const users = usersOf(cluster);
@@ -208,7 +208,7 @@ const byId = cluster => new Map([...cluster.components.values()].flatMap(compone
 const kindOf = instance => (instance ? instanceKind(instance) : 'idle');
 
 function userSummary(cluster) {
-  return [h('b', {}, count(usersOf(cluster).counts.reduce((sum, one) => sum + Number(one.users), 0), 'user')), h('span', {}, 'Search finds them by how their name begins.')];
+  return [h('b', {}, count(usersOf(cluster).counts.reduce((sum, one) => sum + Number(one.users), 0), 'user')), h('span', {}, 'Search by the start of a name.')];
 }
 
 // Each host name with the instances that serve it, and with those that did within the last minute.
@@ -242,9 +242,9 @@ function trafficSummary(cluster) {
   const { routes, traffic, missing } = cluster.traffic.answer ?? { routes: [], traffic: [], missing: [] };
   return [
     h('b', {}, count(routes.length, 'host name')),
-    missing.length > 0 ? h('span', {}, `The proxies of ${missing.join(', ')} do not answer.`)
+    missing.length > 0 ? h('span', {}, `The proxies of ${missing.join(', ')} are not responding.`)
       : traffic.length > 0 ? h('span', {}, `${rate(traffic.reduce((sum, one) => sum + one.requestRate, 0))} requests/s`)
-      : h('span', {}, "No proxy has logged a request: its component file names the log under 'traffic'."),
+      : h('span', {}, "No proxy has logged a request: a proxy's component file declares its access log under 'traffic'."),
   ];
 }
 

@@ -1,31 +1,31 @@
-// What no event tells of: asked for when somebody looks, and again and again while they do.
+// Polls for data that no event announces, while a view that needs it is open.
 
-const PAUSE = 5000;
+const INTERVAL = 5000;
 
-// A question that took long is repeated more seldom, so that it costs the nodes 2 % of a processor at most.
-const REST = 50;
+// A slow query is repeated less often, so that it uses at most 2 % of a CPU on the nodes.
+const IDLE_FACTOR = 50;
 
-// Somebody who types has not asked yet.
-const TYPING = 250;
+// The debounce delay while the user types.
+const DEBOUNCE_MS = 250;
 
-export class Asked {
-  // Of the question that was answered last; an answer to a former one is never shown.
+export class PolledQuery {
+  // The answer to the latest query. Answers to earlier queries are discarded.
   answer = null;
-  // Why there is none; null while there is.
+  // The error of the latest query, or null.
   failure = null;
-  // Whether the answer to a new question is still to come.
+  // Whether a new query is still pending.
   isOpen = false;
 
   #ask;
   #changed;
-  #pause;
+  #interval;
   #question;
   #due = 0;
   #end = new AbortController();
 
-  // ask(question, signal) gives the answer, which is good for the pause.
-  constructor(ask, changed, pause = PAUSE) {
-    [this.#ask, this.#changed, this.#pause] = [ask, changed, pause];
+  // ask(question, signal) returns the answer, which is refreshed after the interval.
+  constructor(ask, changed, pause = INTERVAL) {
+    [this.#ask, this.#changed, this.#interval] = [ask, changed, pause];
   }
 
   seek(question) {
@@ -34,7 +34,7 @@ export class Asked {
       this.#end.abort();
       this.#end = new AbortController();
       this.isOpen ||= text !== this.#question;
-      this.#find(question, this.isOpen && this.#question ? TYPING : 0, this.#end.signal);
+      this.#find(question, this.isOpen && this.#question ? DEBOUNCE_MS : 0, this.#end.signal);
       [this.#question, this.#due] = [text, Infinity];
     }
   }
@@ -54,10 +54,10 @@ export class Asked {
     }
 
     if (!signal.aborted) {
-      // What was known stays when only its renewal failed.
+      // If only a refresh failed, the previous answer is kept.
       this.answer = failure && !this.isOpen ? this.answer : answer;
       [this.failure, this.isOpen] = [failure, false];
-      this.#due = performance.now() + Math.max(this.#pause, REST * (performance.now() - start));
+      this.#due = performance.now() + Math.max(this.#interval, IDLE_FACTOR * (performance.now() - start));
       this.#changed();
     }
   }
