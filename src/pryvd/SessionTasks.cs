@@ -32,6 +32,7 @@ internal sealed class SessionTasks(NodeHost host, LeaderCalls leader, NodeAgent?
         new Admissions(host, _members, _overseer).Register(leader);
         new ComponentPlans(_overseer).Register(leader);
         SelfReport.Register(leader, host);
+        DataReports.Register(leader, host);
         new ReceiverCalls(host, leader, CommandRunner).Register();
         host.Started += Start;
     }
@@ -73,6 +74,7 @@ internal sealed class SessionTasks(NodeHost host, LeaderCalls leader, NodeAgent?
         return
         [
             session.Faults.KeepAsync(new Renewal(host, session, leader).Periodic, session.Ended),
+            session.Faults.KeepAsync("the verification of this node's disk", new DiskVerification(host, session, leader).RunAsync, session.Ended),
             session.Faults.KeepAsync(report.Periodic, session.Ended),
             session.Faults.KeepAsync(new PeerSeeking(host, session).Periodic, session.Ended),
             agent?.RunAsync(session) ?? Task.CompletedTask,

@@ -91,6 +91,7 @@ internal static class ComponentMessages
     public static Pryv.V1.Standby? StandbyOf(ClusterState state, Assignment held, StandbyCopy? copy) => held.Standby is not { } keeper ? null : new Pryv.V1.Standby
     {
         Node = state.Nodes.Find(keeper)?.Name ?? "", MomentMs = copy?.MomentMs ?? 0, HeldMs = copy?.HeldMs ?? 0, Problem = copy?.Problem ?? "", KeptVersion = copy?.Kept?.Version ?? 0, KeptMomentMs = copy?.Kept?.MomentMs ?? 0,
+        Replaced = copy is { IsWhole: true } && copy.Lineage != held.History.Lineage,
     };
 
     /// <summary>The states of all instances of a component, as <see cref="Of(ClusterState, Component)"/> has them.</summary>

@@ -19,6 +19,7 @@ internal static class NodeNotices
         var (cluster, nowMs) = (session.Store.Read().State, session.Time.NowMs);
         return OfQuorum(reply).Concat(OfVoters(session, cluster)).Concat(OfNode(reply)).Concat(OfSources(cluster)).Concat(OfJobs(cluster)).Concat(OfBackups(cluster)).Concat(OfMessages(cluster)).Concat(OfSilence(cluster, nowMs))
             .Concat(MachineNotices.Of(cluster, nowMs)).Concat(StandbyNotices.Of(cluster)).Concat(TakeoverNotices.Of(cluster, nowMs)).Concat(UpgradeNotices.Of(cluster)).Concat(RunningNotices.Of(cluster, nowMs))
+            .Concat(DiskTrustAlerts.Of(session.Parts.Trust, cluster, new NodeId(session.NodeId), reply.Quorum))
             .Concat(reply.Quorum ? [] : RunningNotices.Leased(cluster, new NodeId(session.NodeId)))
             .Concat(session.Notices.LeftHomes is { Length: > 0 } left ? [new Notice(AlertCode.DataLeftBehind, $"node/{reply.Node}", left)] : [])
             .Concat(session.Faults.Now.Select(fault => new Notice(AlertCode.InternalError, $"fault/{fault.Work}", $"A fault in pryvd on {reply.Node} holds up {fault.Work}: {Sentence.Of(fault.Reason)} It is tried again, and all else goes on. Please report it with what 'journalctl -u pryvd' says.")))

@@ -4,6 +4,7 @@ using Pryv.V1;
 using Pryvd.Commands;
 using Pryvd.Membership;
 using Pryvd.Model;
+using Pryvd.Model.Copies;
 using Pryvd.Operations;
 using Pryvd.Rpc;
 
@@ -63,7 +64,9 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
                 ? $"{request.Node} is no node yet, but a machine that source {source.Name} lists. It becomes one when it joins with a token: see 'pryvd join --help'."
                 : $"There is no node '{request.Node}'; 'pryvd node list' shows those that exist.");
         var history = view.NodeHistory(node.Id).Select(NodeMessages.Of);
-        return new GetNodeReply { Node = NodeMessages.Of(view.State, node), History = { history }, Info = info };
+        var lastCopies = CopyPolicy.LastCopiesOn(view.State, node.Id);
+        var warning = lastCopies.Count == 0 ? "" : LastCopy.Warning(node.Name, lastCopies);
+        return new GetNodeReply { Node = NodeMessages.Of(view.State, node), History = { history }, Info = info, LastCopiesWarning = warning };
     }
 
     public override Task<WriteReply> CommissionNode(CommissionNodeRequest request, ServerCallContext context)
@@ -72,10 +75,15 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
         return writes.SendAsync<WriteReply>(request, "node/" + request.Name, context);
     }
 
-    public override Task<WriteReply> DecommissionNode(DecommissionNodeRequest request, ServerCallContext context)
+    public override async Task<WriteReply> DecommissionNode(DecommissionNodeRequest request, ServerCallContext context)
     {
         RequireName(request.Node);
-        return writes.SendAsync<WriteReply>(request, "node/" + request.Node, context);
+        if (!request.AcceptLoss)
+        {
+            await LastCopyCheck.RequireRemovableAsync(host.RequireSession(), request.Node, context.CancellationToken);
+        }
+
+        return await writes.SendAsync<WriteReply>(request, "node/" + request.Node, context);
     }
 
     public override Task<WriteReply> TagNode(TagNodeRequest request, ServerCallContext context)
@@ -120,7 +128,12 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
         var state = State;
         if (request.Action == NodeActions.Drain && CommandVersions.Behind(state, CommandVersions.Second) is null && state.Nodes.Find(request.Node) is { IsGone: false } node)
         {
-            envelope.PutJob = JobRecords.Of(JobRules.Start(DrainJob.Of(node), new StepInput { State = state }));
+            if (!request.AcceptLoss)
+            {
+                LastCopyCheck.RequireDrainable(state, request.Node);
+            }
+
+            envelope.PutJob = JobRecords.Of(JobRules.Start(DrainJob.Of(node, request.AcceptLoss), new StepInput { State = state }));
             envelope.PutJob.Repeatable = true;
         }
         else

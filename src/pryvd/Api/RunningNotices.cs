@@ -35,7 +35,7 @@ internal static class RunningNotices
 
     /// <summary>What may run anywhere starts on other nodes by itself, and what has run once needs no node any more. What runs at set times needs it for the next one.</summary>
     private static ILookup<NodeId, Assignment> Homes(ClusterState state) => state.Running.Assignments.All
-        .Where(held => (held.Wanted || (held.Spec.Schedule is not null && IsWanted(state, held))) && held.Role != InstanceRole.Follower && held.Spec is { Home: not HomePolicy.Anywhere, OnEachNode: false } && !RunOnce.IsDone(held, state.Running.StatusOf(held)))
+        .Where(held => (held.Wanted || IsWanted(state, held)) && held.Role != InstanceRole.Follower && held.Spec is { Home: not HomePolicy.Anywhere, OnEachNode: false } && !RunOnce.IsDone(held, state.Running.StatusOf(held)))
         .ToLookup(held => held.Node);
 
     /// <summary>Another copy is well, and becomes the primary as soon as the lease of this one is over.</summary>
@@ -64,7 +64,7 @@ internal static class RunningNotices
             yield return $"{node.Name} is dead, which had the primary of {Named([.. hasHeir[true]])}; another copy takes over.";
         }
 
-        var hasStandby = hasHeir[false].ToLookup(held => LostHome.KeeperOf(state, held) is not null);
+        var hasStandby = hasHeir[false].ToLookup(held => LostHome.KeeperOf(state, held) is { State: not NodeState.Dead });
         var byItself = hasStandby[true].ToLookup(held => held.Spec.Home == HomePolicy.Standby);
         var shutDown = byItself[true].ToLookup(held => CleanShutdown.StoppedAtMs(state, held) is not null);
         if (shutDown[true].Any())
@@ -75,12 +75,12 @@ internal static class RunningNotices
 
         if (shutDown[false].Any())
         {
-            yield return $"{node.Name} is dead; {Named([.. shutDown[false]])} will go on elsewhere with a standby, once it has been silent for long enough. 'pryvd component failover INSTANCE' does it now.";
+            yield return $"{node.Name} is dead; {Named([.. shutDown[false]])} will go on elsewhere with a standby, once it has been silent for long enough. 'pryvd component failover INSTANCE' does it now." + WithoutStandby(state, node, byItself[true]);
         }
 
         if (byItself[false].Any())
         {
-            yield return $"{node.Name} is dead; {Named([.. byItself[false]])} cannot run before it is back. If that takes too long, 'pryvd component failover INSTANCE' lets it go on with its standby, without what it wrote last.";
+            yield return $"{node.Name} is dead; {Named([.. byItself[false]])} cannot run before it is back. If that takes too long, 'pryvd component failover INSTANCE' lets it go on with its standby, without what it wrote last." + WithoutStandby(state, node, byItself[false]);
         }
 
         if (hasStandby[false].Any())
@@ -88,6 +88,11 @@ internal static class RunningNotices
             yield return $"{node.Name} is dead; {Named([.. hasStandby[false]])} cannot run before it is back. {WayOut(node, hasStandby[false].Any(held => IsSaved(state, held)))}";
         }
     }
+
+    /// <summary>Only the leader knows whether a standby is complete and current, so the other way out is always named.</summary>
+    private static string WithoutStandby(ClusterState state, Node node, IEnumerable<Assignment> instances) =>
+        $" 'pryvd component explain {instances.First().Instance}' says whether the standby can be used. "
+        + WayOut(node, instances.Any(held => IsSaved(state, held)));
 
     private static string WayOut(Node node, bool hasBackups) => !node.MayBeGivenUp
         ? $"When it was heard last it said: {node.Trouble!.Text}"

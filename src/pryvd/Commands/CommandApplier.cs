@@ -148,6 +148,7 @@ public sealed class CommandApplier(long keptRequests = Limits.KeptRequests)
         Case.RevokeToken => TokenCommands.Apply(draft, envelope.RevokeToken),
         Case.AdmitNode => AdmitCommand.Apply(draft, envelope.AdmitNode),
         Case.RejoinNode => MemberCommands.Apply(draft, envelope.RejoinNode),
+        Case.RecordOldDisk => OldDisks.Apply(draft, envelope.RecordOldDisk),
         Case.RenewCertificate => MemberCommands.Apply(draft, envelope.RenewCertificate),
         Case.DismissNode => MemberCommands.Apply(draft, envelope.DismissNode),
         Case.CommissionNode => NodeCommands.Apply(draft, envelope.CommissionNode),

@@ -39,7 +39,11 @@ public static class CommandVersions
     public const uint Beside = Third;
 
     /// <summary>The version with which the command does all that it can: a component that is put keeps its earlier versions, and one of them comes back when the new one fails, and who has left an instance is remembered.</summary>
-    public static uint Wanted(CommandEnvelope command) => command.CommandCase is Case.PutComponent or Case.RemoveUsers || command.PutJob is { Users.Count: > 0 } ? Math.Max(Fifth, Of(command)) : Of(command);
+    public static uint Wanted(CommandEnvelope command) => command.CommandCase is Case.PutComponent or Case.RemoveUsers || command.PutJob is { Users.Count: > 0 } || ChangesHistory(command) ? Math.Max(Fifth, Of(command)) : Of(command);
+
+    /// <summary>These decisions record which copies of an instance's data exist, from version 5 on.</summary>
+    private static bool ChangesHistory(CommandEnvelope command) =>
+        command.Decide?.Decisions.Any(decision => decision.Action is DecideCommand.StandbyAction or "remove") == true;
 
     /// <summary>A node that does not know the version; null when all do.</summary>
     public static Node? Behind(ClusterState state, uint version) => state.Nodes.Living.FirstOrDefault(node => node.CommandVersion < version);

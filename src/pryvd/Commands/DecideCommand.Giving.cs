@@ -2,6 +2,7 @@ using Pryv.Consensus;
 using Pryv.Internal.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Component = Pryvd.Model.Components.Component;
 
 namespace Pryvd.Commands;
@@ -13,7 +14,7 @@ internal static partial class DecideCommand
     private static string? Move(Draft draft, Decision decision, Component component, Assignment old, long job)
     {
         var id = new NodeId(decision.NodeId);
-        if ((component.Deleting ? $"component {component.Name} is being deleted" : OutOfCount(component, old.Instance) ?? NotTaking(draft, id, decision.NodeChanged) ?? OtherCopy(draft, id, old.Instance) ?? BadPorts(draft, decision.Ports, old.Spec, id, old.Instance)) is { } problem)
+        if ((component.Deleting ? $"component {component.Name} is being deleted" : OutOfCount(component, old.Instance) ?? NotTakingHome(draft, old, id, decision.NodeChanged) ?? OtherCopy(draft, id, old.Instance) ?? BadPorts(draft, decision.Ports, old.Spec, id, old.Instance)) is { } problem)
         {
             return problem;
         }
@@ -36,10 +37,39 @@ internal static partial class DecideCommand
             Restart = 0,
             Ports = Numbers(decision.Ports),
             Standby = old.Standby == id ? null : old.Standby,
+            History = DataHistories.AfterMove(old, id),
         };
         // Without data there is no home to give, and what another spec left of one is none of this job's.
         next = old.Spec.KeepsData ? next : next with { HomeMade = false, HomeJob = HomeOn(draft, decision, old).Job };
         draft.Change(old, WithReason(next, decision), "instance.moved");
+        return null;
+    }
+
+    /// <summary>A failover goes to the node with the standby even if that node is cordoned or being drained.</summary>
+    private static string? NotTakingHome(Draft draft, Assignment old, NodeId id, long decidedFrom)
+    {
+        var isKeeper = DataHistories.AreRecorded(draft) && id == old.Standby
+            && draft.State.Nodes.Find(id) is { } node && CopyPolicy.AcceptsFailover(node) && node.Changed.Value == decidedFrom;
+        return isKeeper ? null : NotTaking(draft, id, decidedFrom);
+    }
+
+    private static string? Replace(Draft draft, Decision decision, Assignment old)
+    {
+        var history = old.History with { Lineage = draft.Index.Value, ReplacedMs = draft.TimeMs };
+        draft.Change(old, WithReason(old with { History = history }, decision), "instance.data_replaced");
+        return null;
+    }
+
+    private static string? FinishHandover(Draft draft, Decision decision, Assignment old)
+    {
+        if (old.History.FormerStandby is null || old.Standby?.Value != decision.NodeId)
+        {
+            return $"the standby of {old.Instance} is not being handed over to that node";
+        }
+
+        var next = old with { History = old.History.WithoutFormerStandby() };
+        draft.Put(next);
+        draft.Emit("instance.standby", InstanceDrafts.Subject(old.Instance), draft.Show(old), draft.Show(WithReason(next, decision)));
         return null;
     }
 
@@ -52,12 +82,12 @@ internal static partial class DecideCommand
             return $"{old.Instance} has its home on that node, or nothing that could be copied";
         }
 
-        if (keeper is { } node && NotTaking(draft, node, decision.NodeChanged) is { } problem)
+        if (keeper is { } node && node != old.History.FormerStandby && NotTaking(draft, node, decision.NodeChanged) is { } problem)
         {
             return problem;
         }
 
-        var next = old with { Standby = keeper };
+        var next = old with { Standby = keeper, History = DataHistories.AfterStandbyChange(draft, old, keeper) };
         draft.Put(next);
         draft.Emit("instance.standby", InstanceDrafts.Subject(old.Instance), draft.Show(old), draft.Show(WithReason(next, decision)));
         return null;

@@ -23,6 +23,7 @@ internal static partial class DecideCommand
     public const string PortsAction = "ports";
     public const string StandbyAction = "standby";
     public const string CopyKeptAction = "copy_kept";
+    public const string StandbyReadyAction = "standby_ready";
 
     public static CommandReply Apply(Draft draft, Decide command)
     {
@@ -61,7 +62,10 @@ internal static partial class DecideCommand
         var instance = InstanceId.Of(decision.Component, decision.Ordinal);
         var component = draft.State.Running.Components.GetValueOrDefault(decision.Component);
         var old = draft.State.Running.Assignments.Find(instance);
-        if (Stale(decision, component, old) is { } stale)
+
+        // A job may record a replacement right after another decision on the same instance, which was checked itself.
+        var followsOwnChange = job > 0 && decision.Action == JobDecision.Replace && old?.Changed == draft.Index;
+        if (!followsOwnChange && Stale(decision, component, old) is { } stale)
         {
             return stale;
         }
@@ -85,6 +89,8 @@ internal static partial class DecideCommand
                 DataRollbackDrafts.RecordCopy(draft, decision, wanted, held),
             (JobDecision.DataReturned, { } wanted, { } held) when job > 0 && DataRollbacks.AreRecorded(draft.State) =>
                 DataRollbackDrafts.RecordReturn(draft, wanted, held),
+            (StandbyReadyAction, _, { } held) when DataHistories.AreRecorded(draft) => FinishHandover(draft, decision, held),
+            (JobDecision.Replace, _, { } held) when DataHistories.AreRecorded(draft) => Replace(draft, decision, held),
             ("place" or "update" or "start" or "stop" or "remove", _, _) => $"{instance} has no assignment, or its component is gone",
             _ => $"'{Clip.To(decision.Action, 32)}' is no action; it is place, update, stop, start or remove",
         };
@@ -117,7 +123,7 @@ internal static partial class DecideCommand
             return $"the cluster has {Limits.Instances} instances, which is the most it may have";
         }
 
-        var placed = ScheduledRuns.Placed(draft, Placed(draft, decision, component, old), old);
+        var placed = ScheduledRuns.Placed(draft, DataHistories.Resume(draft, Placed(draft, decision, component, old)), old);
 
         if (draft.State.Running.LeftHomes.GetValueOrDefault(instance) is { } leftHome && leftHome.Node == id)
         {
@@ -308,7 +314,7 @@ internal static partial class DecideCommand
             home = home with { Rollback = old.Rollback with { DataVersion = DataRollbacks.DataVersionOf(old) } };
         }
 
-        draft.Put(Tables.LeftHomes, home);
+        draft.Put(Tables.LeftHomes, DataHistories.Remember(draft, old, home));
         if (draft.State.Running.LeftHomes.Count > Limits.LeftHomes)
         {
             draft.Remove(Tables.LeftHomes, draft.State.Running.LeftHomes.Values.MinBy(left => left.Since));

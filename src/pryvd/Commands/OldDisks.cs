@@ -1,6 +1,8 @@
 using Google.Protobuf.Collections;
+using Pryv.Internal.V1;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
@@ -11,6 +13,25 @@ namespace Pryvd.Commands;
 /// </summary>
 internal static class OldDisks
 {
+    /// <summary>The homes of a node are older than their standbys, but its log gives no reason for a new member.</summary>
+    public static CommandReply Apply(Draft draft, RecordOldDisk command)
+    {
+        if (draft.FindLiving(command.NodeId, out var node) is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (command.DiskMs <= 0)
+        {
+            return Reply.Invalid($"the time of the older disk of node {node.Name} is missing");
+        }
+
+        var next = node with { OldDisk = new OldDisk(command.DiskMs, draft.TimeMs, draft.Index) };
+        DecideCommand.Unsync(draft, draft.State.Running.Assignments.On(node.Id));
+        Settle(draft, next, command.Standbys);
+        return Reply.Ok(draft.Change(node, next, "node.old_disk"));
+    }
+
     /// <param name="draft">Of the command that takes the node back.</param>
     /// <param name="node">With the disk that it came back with.</param>
     /// <param name="standbys">Of which moment the standbys of its instances are, as far as the leader knows.</param>
@@ -24,21 +45,12 @@ internal static class OldDisks
             draft.Change(held, held with { Generation = draft.Index.Value, ArrivalGeneration = 0, HomeFrom = draft.Index.Value, Reason = $"node {node.Name} came back with an older disk" }, "instance.outdated");
         }
 
-        foreach (var left in state.Running.LeftHomes.Values.Where(left => left.Node == node.Id && IsSavedLater(state, left.Instance, node.OldDisk!)).ToList())
+        foreach (var left in state.Running.LeftHomes.Values.Where(left => left.Node == node.Id && CopyPolicy.IsOutdated(state, left, node.OldDisk!)).ToList())
         {
             draft.Put(Tables.LeftHomes, left with { From = draft.Index.Value });
         }
     }
 
-    /// <summary>A standby of which the leader has heard nothing may be newer.</summary>
     private static bool HasNewer(ClusterState state, Assignment held, OldDisk disk, MapField<string, long> standbys) =>
-        (LostHome.KeeperOf(state, held) is not null && (!standbys.TryGetValue($"{held.Instance}", out var momentMs) || disk.IsBefore(momentMs)))
-        || IsSavedLater(state, held.Instance, disk)
-        || HasArrivedLater(state, held, disk)
-        || state.Running.Assignments.CopiesOf(held.Instance).Any(copy => copy.Instance != held.Instance && copy.HomeMade && state.Nodes.Find(copy.Node) is { IsGone: false });
-
-    /// <summary>A job was still bringing the home there when the disk was copied, which has a part of it at most.</summary>
-    private static bool HasArrivedLater(ClusterState state, Assignment held, OldDisk disk) => state.Jobs.GetValueOrDefault(held.HomeJob) is { } job && disk.MayLack(job.ChangedMs);
-
-    private static bool IsSavedLater(ClusterState state, InstanceId instance, OldDisk disk) => disk.IsBefore(state.Backups.GetValueOrDefault($"{instance.First}"));
+        CopyPolicy.IsOutdated(state, held, disk, standbys.TryGetValue($"{held.Instance}", out var momentMs) ? momentMs : null);
 }

@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 
 namespace Pryvd.Health;
 
@@ -38,7 +39,9 @@ public static class Retirement
             return "it votes, and no other node has taken its place. Add a node, or decommission this one";
         }
 
-        var homes = state.Running.Assignments.On(node.Id).Where(item => item is { HomeMade: true, Spec: { KeepsData: true, OnEachNode: false }, Role: not InstanceRole.Follower }).Select(item => item.Instance.ToString()).Order(StringComparer.Ordinal).ToList();
+        var homes = state.Running.Assignments.On(node.Id).Where(item => item is { HomeMade: true, Spec: { KeepsData: true, OnEachNode: false }, Role: not InstanceRole.Follower }).Select(item => item.Instance)
+            .Union(CopyPolicy.LastCopiesOn(state, node.Id).Where(copy => copy.Kind != LastCopyKind.Deleted).Select(copy => copy.Instance))
+            .Select(instance => instance.ToString()).Order(StringComparer.Ordinal).ToList();
         return homes.Count == 0 ? null : $"it has the data of {string.Join(", ", homes.Take(10))}{(homes.Count > 10 ? $" and {homes.Count - 10} more" : "")}. Decommission it if that data is not needed";
     }
 }

@@ -19,7 +19,7 @@ internal static class Messages
             CopyMomentMs = decision.CopyMomentMs,
             PrimaryChanged = decision.Primary?.Changed.Value ?? 0,
         };
-        message.NodeId = decision.Action is DecisionAction.Place or DecisionAction.Standby or DecisionAction.CopyKept ? decision.Node.Value : "";
+        message.NodeId = decision.Action is DecisionAction.Place or DecisionAction.Standby or DecisionAction.CopyKept or DecisionAction.StandbyReady ? decision.Node.Value : "";
         foreach (var (name, number) in decision.Ports)
         {
             message.Ports.Add(name, number);
@@ -40,6 +40,7 @@ internal static class Messages
     public static string Word(DecisionAction action) => action switch
     {
         DecisionAction.CopyKept => "copy_kept",
+        DecisionAction.StandbyReady => "standby_ready",
         DecisionAction.InSync => "in_sync",
         DecisionAction.OutOfSync => "out_of_sync",
         _ => action.ToString().ToLowerInvariant(),

@@ -55,7 +55,7 @@ internal static class ReportReader
         Restarts = report.Restarts.Take(MostItems).DistinctBy(told => (told.Component, told.Ordinal))
             .ToImmutableDictionary(told => InstanceId.Of(told.Component, told.Ordinal), told => new Restarts(told.Count, told.LastMs, Clip.To(told.Last, LongestText))),
         Standbys = report.Standbys.Take(MostItems).DistinctBy(told => (told.Component, told.Ordinal))
-            .ToImmutableDictionary(told => InstanceId.Of(told.Component, told.Ordinal), told => new StandbyCopy(told.MomentMs, told.HeldMs, Clip.To(told.Problem, LongestText)) { Kept = told.KeptVersion > 0 ? new KeptCopy(told.KeptVersion, told.KeptMomentMs) : null }),
+            .ToImmutableDictionary(told => InstanceId.Of(told.Component, told.Ordinal), told => new StandbyCopy(told.MomentMs, told.HeldMs, Clip.To(told.Problem, LongestText)) { Lineage = told.Lineage, Term = told.Term, Kept = told.KeptVersion > 0 ? new KeptCopy(told.KeptVersion, told.KeptMomentMs) : null }),
         Work = [.. report.Work.Take(MostWork).Select(Read).OfType<WorkResult>()],
     };
 

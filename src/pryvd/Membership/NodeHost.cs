@@ -278,6 +278,25 @@ public sealed class NodeHost : IAsyncDisposable
         }
     }
 
+    /// <summary>Ends a session whose disk turned out to be an older image, and rejoins. Running instances are not stopped.</summary>
+    internal async Task RejoinWithOldDiskAsync(ClusterSession session, SessionException problem)
+    {
+        try
+        {
+            using var turn = await _turns.TakeAsync();
+            if (_session == session && Standing == NodeStanding.Running)
+            {
+                Standing = NodeStanding.Joining;
+                await StopSessionAsync();
+                ComeBack(problem.Message, problem.DiskMs ?? 0);
+            }
+        }
+        catch (Exception failure)
+        {
+            _fatal.TrySetResult(failure);
+        }
+    }
+
     private bool HasState => DurableLog.Exists(new LibcDisk(Folder.LogPath)) || File.Exists(Folder.ObserverPath);
 
     /// <summary>Called within a step: only the first session has use for it.</summary>

@@ -55,7 +55,14 @@ internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCa
             session.Parts.CountHour();
         }
 
-        if (await _way.IsAloneAsync().ConfigureAwait(false))
+        // The report of an unverified disk would overwrite the start count that shows the disk to be old.
+        var trustChanged = session.Parts.Trust.Changed;
+        if (!session.Parts.Trust.IsVerified)
+        {
+            await Task.WhenAny(trustChanged, session.Ended, Task.Delay(Pace));
+        }
+
+        if (await _way.IsAloneAsync().ConfigureAwait(false) && session.Parts.Trust.IsVerified)
         {
             await TryAsync().ConfigureAwait(false);
         }

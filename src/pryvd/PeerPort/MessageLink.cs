@@ -20,6 +20,9 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
 {
     private const int MaxOpeningBytes = 1024;
 
+    /// <summary>An entry has less than 100 bytes, and they get half of an answer.</summary>
+    private const int MaxStandbys = LinkRecords.MaxAnswerBytes / 200;
+
     /// <summary>Who opens a link says at once who it is.</summary>
     private static readonly TimeSpan OpeningPatience = TimeSpan.FromSeconds(10);
 
@@ -100,7 +103,26 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
             Acknowledged = progress?.Match.Value ?? 0,
             Starts = known is null ? 0 : DiskCopies.StartsOf(known, member),
             Hours = known is null || !(session.LeaderSilence < StartCheck.Pace) ? 0 : DiskCopies.HoursOf(known, member),
+            Commit = session.Commit.Value,
+            Leads = session.Leads,
+            Standbys = { question.WithStandbys ? StandbysOf(new NodeId(node), session) : [] },
         };
+    }
+
+    /// <summary>The moments of the standbys that this node keeps of another node's homes, by instance.</summary>
+    private Dictionary<string, long> StandbysOf(NodeId home, ClusterSession session)
+    {
+        var (running, self) = (session.Store.Read().State.Running, new NodeId(session.NodeId));
+        var assigned = running.Assignments.On(home)
+            .Where(held => held.HomeFrom == 0 && (held.Standby == self || held.History.FormerStandby == self))
+            .Select(held => held.Instance);
+        var removed = running.LeftHomes.Values.Where(left => left.Node == home && left.Standby == self).Select(left => left.Instance);
+        var kept = assigned.Concat(removed).ToHashSet();
+        return host.Workloads.ReadStandbys()
+            .Where(copy => kept.Contains(copy.Key))
+            .OrderByDescending(copy => copy.Value.MomentMs)
+            .Take(MaxStandbys)
+            .ToDictionary(copy => $"{copy.Key}", copy => copy.Value.MomentMs);
     }
 
     private async Task<LinkOpening> ReadOpeningAsync(CancellationToken over)

@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
 using Pryvd.Operations;
 
@@ -173,6 +174,7 @@ internal static class Buckets
 
     private static string Awaited(PlanInput input, Assignment held) => (held.Standby, held.Spec.Home) switch
     {
+        ({ } keeper, _) when UnusableStandby(input, held, input.NameOf(keeper)) is { } reason => reason,
         ({ } keeper, HomePolicy.Standby) when CleanShutdown.LacksLastWrites(input.State, held, input.StandbyOf(held)) =>
             $"the machine was shut down, and the standby on node {input.NameOf(keeper)} lacks the last writes. Start the machine, "
             + $"or accept the loss with 'pryvd component failover {held.Instance}'",
@@ -180,6 +182,26 @@ internal static class Buckets
         ({ } keeper, _) => $"its home policy is to wait until the node is back. 'pryvd component failover {held.Instance}' lets it go on with its standby on node {input.NameOf(keeper)}",
         _ => "its home policy is to wait until the node is back",
     };
+
+    /// <summary>Why the standby does not take over by itself; null if it may, or if its node has not reported it yet.</summary>
+    private static string? UnusableStandby(PlanInput input, Assignment held, string keeper)
+    {
+        if (input.StandbyOf(held) is not { } copy)
+        {
+            return null;
+        }
+
+        var failover = $"'pryvd component failover {held.Instance}'";
+        return CopyPolicy.MayStartFromStandby(input.State, held, copy, input.TimeMs) switch
+        {
+            StandbyVerdict.Incomplete => $"node {keeper} has no complete standby of it, so it waits until its node is back",
+            StandbyVerdict.Replaced =>
+                $"its standby on node {keeper} is from before its data was replaced. {failover} brings the replaced data back",
+            StandbyVerdict.TooOld when held.Spec.Home == HomePolicy.Standby =>
+                $"its standby on node {keeper} is too old to take over by itself. {failover} accepts the loss",
+            _ => null,
+        };
+    }
 
     private static Sorted OfReady(Component component, Assignment assignment, Node node)
     {

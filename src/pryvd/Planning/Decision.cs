@@ -38,6 +38,9 @@ public enum DecisionAction
 
     /// <summary>Its pre-update copy exists, so the new version may start.</summary>
     CopyKept,
+
+    /// <summary>The new node of its standby has a complete copy, so the previous one is not needed any more.</summary>
+    StandbyReady,
 }
 
 /// <summary>One change of one instance, specific enough to be carried out without another decision. It names the versions of the records from which it was made (O4, O5).</summary>

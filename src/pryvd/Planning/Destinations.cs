@@ -1,5 +1,7 @@
+using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Operations;
 
 namespace Pryvd.Planning;
@@ -17,7 +19,7 @@ public static class Destinations
             return Destination.None("its component is gone");
         }
 
-        var draft = new PlanDraft(Without(input, held.Node));
+        var draft = new PlanDraft(OpenForFailover(Without(input, held.Node), held, wanted));
         var spec = Stays.SpecOf(input.State, held.Instance, held.Spec);
         var search = new Search(draft.Input, draft.Pool, component with { Spec = spec }, draft.Of(component));
         if (wanted is { } node && (draft.Pool.Find(node) is not { } slot ? "it does not belong to the cluster" : Obstacle.Of(slot, spec, held.Instance, parallel: null)) is { } obstacle)
@@ -37,6 +39,20 @@ public static class Destinations
 
     private static string Staying(Assignment held, ComponentSpec spec) =>
         ReferenceEquals(spec, held.Spec) ? "" : $". {held.Instance} stays where '{Tags.Text(spec.Constraints[^1])}' holds, as 'stays_in' says; --may-leave lets it go";
+
+    /// <summary>For a failover, the node with the standby counts as ready while it is cordoned or being drained.</summary>
+    private static PlanInput OpenForFailover(PlanInput input, Assignment held, NodeId? wanted)
+    {
+        var state = input.State;
+        var keeper = LostHome.KeeperOf(state, held);
+        if (keeper is null || keeper.Id != wanted || !CopyPolicy.AcceptsFailover(keeper) || !FailoverJob.IsUnderWay(state, held)
+            || state.Cluster is not { ClusterVersion: >= CommandVersions.Fifth })
+        {
+            return input;
+        }
+
+        return input with { State = state with { Nodes = state.Nodes.Put(keeper with { State = NodeState.Ready, Cordoned = false }) } };
+    }
 
     private static PlanInput Without(PlanInput input, NodeId node) => input.State.Nodes.Find(node) is { IsGone: false } home
         ? input with { State = input.State with { Nodes = input.State.Nodes.Put(home with { Cordoned = true }) } }

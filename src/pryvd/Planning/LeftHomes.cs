@@ -1,6 +1,7 @@
 using Pryvd.Health;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 
 namespace Pryvd.Planning;
 
@@ -23,15 +24,32 @@ internal sealed class LeftHomes(PlanInput input, NodePool pool)
     /// <param name="Home">The node that has its data and can take it.</param>
     /// <param name="Waits">What is waited for where there is none.</param>
     /// <param name="NeedsPerson">Nothing that the cluster does by itself ends that soon.</param>
-    public readonly record struct Way(NodeSlot? Home, string? Waits, bool NeedsPerson = false);
+    public readonly record struct Way(NodeSlot? Home, string? Waits, bool NeedsPerson = false)
+    {
+        /// <summary>The node does not have the data. The instance is data_lost there until another copy is brought in.</summary>
+        public bool IsWithoutData { get; init; }
+    }
 
     /// <returns>The default where it left no data.</returns>
     public Way Of(InstanceId instance, ComponentSpec spec)
     {
+        var left = input.Running.LeftHomes.GetValueOrDefault(instance);
         var homes = _all[instance].Union(Remembered(instance)).ToList();
+        if (left is { Job: > 0 })
+        {
+            // A job gave the home to that node. Folders on other nodes are older, unless a person has moved the home there.
+            var isAtHome = homes.Exists(slot => slot.Node.Id == left.Node);
+            homes.RemoveAll(slot => slot.Node.Id != left.Node && (isAtHome || slot.Node.IsSilent));
+        }
+
         if (homes is [var home])
         {
-            return Obstacle.Of(home, spec, instance, parallel: null) is { } obstacle ? new Way(null, $"its data is on node {home.Node.Name}, which cannot take it now: {obstacle}{WithoutIt(home.Node, instance)}", !home.IsComing) : new Way(home, null);
+            return Obstacle.Of(home, spec, instance, parallel: null) is { } obstacle ? new Way(null, $"its data is on node {home.Node.Name}, which cannot take it now: {obstacle}{WithoutIt(home.Node, instance, left?.Standby is not null)}", !home.IsComing) : new Way(home, null);
+        }
+
+        if (homes.Count == 0 && _untold is null && left is not null && WithoutHome(left, spec) is { } way)
+        {
+            return way;
         }
 
         return new Way(null, homes.Count > 0
@@ -39,9 +57,37 @@ internal sealed class LeftHomes(PlanInput input, NodePool pool)
             : _untold is null ? null : $"node {_untold} has not told this leader yet whether it has its data", homes.Count > 0);
     }
 
-    private static string WithoutIt(Node node, InstanceId instance) => !node.MayBeGivenUp ? $". {node.Trouble!.Text}"
+    /// <summary>
+    /// The home is gone, but another copy may be newer. The instance must not get the node of its standby, from which it could
+    /// not fail over, and a former primary must return to its own node to keep its role.
+    /// </summary>
+    private Way? WithoutHome(LeftHome left, ComponentSpec spec)
+    {
+        var keeper = left.Standby is { } id ? pool.Find(id) : null;
+        if (keeper is null && (left.From == 0 || pool.Find(left.Node) is null))
+        {
+            return null;
+        }
+
+        var slot = pool.All
+            .Where(slot => slot != keeper && (keeper is not null || slot.Node.Id == left.Node))
+            .Where(slot => Obstacle.Of(slot, spec, left.Instance, parallel: null) is null)
+            .OrderBy(slot => slot.Node.Id != left.Node)
+            .FirstOrDefault();
+        if (slot is not null)
+        {
+            return new Way(slot, null) { IsWithoutData = true };
+        }
+
+        var waits = keeper is null
+            ? $"its home was on node {input.NameOf(left.Node)}, which cannot take it now"
+            : $"its home is gone, and it needs a node other than {keeper.Node.Name} from which to fail over to its standby there";
+        return new Way(null, waits, NeedsPerson: !pool.All.Any(other => other.IsComing));
+    }
+
+    private static string WithoutIt(Node node, InstanceId instance, bool hasStandby) => !node.MayBeGivenUp ? $". {node.Trouble!.Text}"
         : node.IsSilent && DiskCopies.Advice(node) is { } advice ? $". {advice}"
-        : $". To begin without it, {(node.IsSilent ? "decommission that node" : $"move homes/{instance} away there")}";
+        : $". To {(hasStandby ? "go on with its standby" : "begin without it")}, {(node.IsSilent ? $"run 'pryvd node decommission {node.Name}'" : $"move homes/{instance} away there")}";
 
     private IEnumerable<NodeSlot> Remembered(InstanceId instance) =>
         input.Running.LeftHomes.TryGetValue(instance, out var left) && input.View.Find(left.Node) is not { Homes.IsKnown: true } && pool.Find(left.Node) is { } slot ? [slot] : [];

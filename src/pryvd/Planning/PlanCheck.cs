@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 
 namespace Pryvd.Planning;
 
@@ -83,7 +84,9 @@ public static class PlanCheck
             DecisionAction.Promote => PromoteProblem(input, decision, component, held),
             DecisionAction.InSync or DecisionAction.OutOfSync => held.Role != InstanceRole.Follower || held.InSync == (decision.Action == DecisionAction.InSync) ? "it follows nobody, or that is known" : null,
             DecisionAction.Await => held.Role == InstanceRole.Primary ? null : "it is no primary",
+            DecisionAction.Standby when decision.Node == held.History.FormerStandby => null,
             DecisionAction.Standby => StandbyProblem(input, decision, held),
+            DecisionAction.StandbyReady => input.StandbyOf(held) is { IsWhole: true } ? null : "its standby is not complete",
             DecisionAction.Verify => held.RunVersion != component.RunVersion || component.Spec.Update?.Verify is null ? "there is nothing to verify on it" : null,
             _ => held.SpecVersion == component.Version ? "it has that version already" : null,
         };
@@ -123,7 +126,7 @@ public static class PlanCheck
     private static string? StandbyProblem(PlanInput input, Decision decision, Assignment held) =>
         decision.Node == held.Node ? "its home is there"
         : decision.Node == held.Standby ? "it is there already"
-        : held.Standby is not null && input.State.Nodes.Find(held.Node) is null or { IsGone: true } or { IsSilent: true } ? "its home is away, and the standby may be all that is left"
+        : held.Standby is not null && CopyPolicy.IsHomeUnavailable(input.State, held) ? "its home is away, and the standby may be all that is left"
         : decision.Node.Value.Length > 0 && input.State.Nodes.Find(decision.Node) is not { State: NodeState.Ready, Cordoned: false } ? "its node is not ready"
         : null;
 

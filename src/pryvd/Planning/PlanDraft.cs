@@ -87,11 +87,11 @@ internal sealed class PlanDraft
     /// <param name="item">The instance.</param>
     /// <param name="slot">Null where no node keeps one any more.</param>
     /// <param name="reason">For people.</param>
-    public void Keep(Sorted item, NodeSlot? slot, string reason)
+    public void Keep(Sorted item, NodeSlot? slot, string reason, DecisionAction action = DecisionAction.Standby)
     {
         if (!_decisions.Exists(decision => decision.Instance == item.Instance))
         {
-            Decide(item with { Bucket = Bucket.Keep }, DecisionAction.Standby, reason);
+            Decide(item with { Bucket = Bucket.Keep }, action, reason);
             _decisions[^1] = _decisions[^1] with { Node = slot?.Node.Id ?? new NodeId(""), NodeChanged = slot?.Node.Changed ?? LogIndex.Zero };
         }
     }
@@ -189,7 +189,9 @@ internal sealed class PlanDraft
     {
         if (way.Home is { } home && search.Take(new Candidate(home, 0, []), item.Instance) is { } ports)
         {
-            Give(item, home, ports, $"{LeftHomes.Found} {home.Node.Name}, and it goes on with it");
+            Give(item, home, ports, way.IsWithoutData
+                ? $"no node has its home, and it waits on node {home.Node.Name} for its standby or a backup"
+                : $"{LeftHomes.Found} {home.Node.Name}, and it goes on with it");
             return true;
         }
 

@@ -43,6 +43,11 @@ public sealed record PlanInput
     public StandbyCopy? StandbyOf(Assignment held)
     {
         var copy = held.Standby is { } keeper ? ToldBy(keeper) : null;
+        if (copy is not null && copy.Term != held.History.StandbyTerm)
+        {
+            // The node kept it in an earlier term, and other nodes have had newer copies since.
+            copy = new StandbyCopy(0, 0, copy.Problem) { Term = held.History.StandbyTerm };
+        }
 
         // An instance that has moved to that node meanwhile finds the copy from before its update there, or an older one.
         return ToldBy(held.Node)?.Kept is { } kept && !(copy?.Kept?.MomentMs >= kept.MomentMs) ? (copy ?? new StandbyCopy(0, 0, "")) with { Kept = kept } : copy;

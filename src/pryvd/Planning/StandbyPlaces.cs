@@ -1,6 +1,7 @@
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 
 namespace Pryvd.Planning;
 
@@ -16,6 +17,11 @@ internal static class StandbyPlaces
     public static void Plan(PlanDraft draft)
     {
         var input = draft.Input;
+        foreach (var item in draft.Sorted.Where(item => item.Assignment?.History.FormerStandby is not null))
+        {
+            PlanHandover(draft, item, item.Assignment!);
+        }
+
         var due = draft.Sorted.Where(item => IsDue(input, item)).Take(Most).ToList();
         if (due.Count == 0 || CommandVersions.Behind(input.State, CommandVersions.Fourth) is not null)
         {
@@ -37,6 +43,29 @@ internal static class StandbyPlaces
         }
     }
 
+    /// <summary>A handover ends when the new node has a complete copy. It is undone if the home is lost before that.</summary>
+    private static void PlanHandover(PlanDraft draft, Sorted item, Assignment held)
+    {
+        var input = draft.Input;
+        var (successor, former) = (draft.Pool.Find(held.Standby!.Value), draft.Pool.Find(held.History.FormerStandby!.Value));
+        var copy = input.StandbyOf(held);
+        if (successor is not null && copy is { IsWhole: true })
+        {
+            draft.Keep(item, successor, $"node {successor.Node.Name} has a complete copy of its standby", DecisionAction.StandbyReady);
+            return;
+        }
+
+        // A successor that has not reported to this leader yet may have the newer copy.
+        var hasNoCopy = successor is null || successor.Node.IsSilent || input.View.Find(successor.Node.Id) is not null;
+        if (hasNoCopy && former is { Node.IsSilent: false } && CopyPolicy.IsHomeUnavailable(input.State, held))
+        {
+            draft.Keep(item, former, $"its home is unavailable, and only node {former.Node.Name} has a complete standby");
+            return;
+        }
+
+        draft.Watch();
+    }
+
     /// <summary>Where the standby of an instance is, or why there is none; null where none is wanted.</summary>
     public static string? Explain(PlanDraft draft, Assignment held)
     {
@@ -56,7 +85,8 @@ internal static class StandbyPlaces
         }
 
         var isWanted = Standbys.EachMs(input.State.Settings, held.Spec) > 0;
-        return held.Standby is null ? isWanted : !isWanted || WhyNot(input, held, held.Standby.Value) is not null;
+        return held.Standby is null ? isWanted
+            : !CopyPolicy.IsHomeUnavailable(input.State, held) && (!isWanted || WhyNot(input, held, held.Standby.Value) is not null);
     }
 
     private static string Why(PlanInput input, Assignment held) => held.Standby is { } keeper ? $"its standby leaves node {input.NameOf(keeper)}, which {WhyNot(input, held, keeper)}" : "it wants a standby";

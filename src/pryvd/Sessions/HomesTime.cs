@@ -22,6 +22,21 @@ internal static class HomesTime
         }
     }
 
+    /// <summary>Removes a time that could not be updated, because it would make the disk look like an older image.</summary>
+    /// <returns>False if the disk refused that, too.</returns>
+    public static bool Forget(DataFolder folder)
+    {
+        try
+        {
+            File.Delete(folder.HomesTimePath);
+            return true;
+        }
+        catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
     /// <exception cref="IOException">The disk refused.</exception>
     public static void Write(DataFolder folder, long timeMs) =>
         DurableFile.Write(folder.HomesTimePath, Encoding.ASCII.GetBytes(timeMs.ToString(CultureInfo.InvariantCulture)), UnixFileMode.UserRead | UnixFileMode.UserWrite);

@@ -139,7 +139,6 @@ public sealed class MemberSession : ClusterSession
                 throw SessionException.OfOldDisk(parts.Folder, store.Read().State);
             }
 
-            parts.CountStart();
             return new MemberSession(parts, store, log);
         }
         catch
@@ -162,6 +161,12 @@ public sealed class MemberSession : ClusterSession
             var now = Stopwatch.GetTimestamp();
             Volatile.Write(ref _leaderHeardAt, now);
             _age.Heard(commit, Store.Applied, now);
+        }
+
+        // A heartbeat never commits beyond what this member has acknowledged.
+        if (message is Message.Heartbeat heartbeat && heartbeat.Commit > Runner.Status.Last.Index)
+        {
+            Parts.Trust.Doubt();
         }
 
         Runner.Receive(message);

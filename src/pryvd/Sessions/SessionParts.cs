@@ -34,11 +34,19 @@ public sealed class SessionParts(DataFolder folder, NodeIdentity identity, PeerB
     /// <summary>How often this node has gone on with this disk, and for how many hours in all.</summary>
     public (long Starts, long Hours) Counted { get; private set; } = StartCount.Read(folder);
 
+    public DiskTrust Trust { get; } = new();
+
     /// <summary>It goes on once more.</summary>
     internal void CountStart() => Count(Counted.Starts + 1, Counted.Hours);
 
     /// <summary>It has gone on for one more hour.</summary>
-    internal void CountHour() => Count(Counted.Starts, Counted.Hours + 1);
+    internal void CountHour()
+    {
+        if (Trust.IsVerified)
+        {
+            Count(Counted.Starts, Counted.Hours + 1);
+        }
+    }
 
     /// <summary>The homes are in use now.</summary>
     /// <param name="nowMs">The cluster's time.</param>
@@ -47,7 +55,8 @@ public sealed class SessionParts(DataFolder folder, NodeIdentity identity, PeerB
     {
         lock (_homes)
         {
-            if (Math.Abs(nowMs - _homesMs) < eachMs)
+            // An unverified disk must keep showing its real age. A small step back is clock skew between two nodes.
+            if (!Trust.IsVerified || (nowMs < _homesMs + eachMs && nowMs > _homesMs - MaxSkewMs))
             {
                 return;
             }
@@ -60,9 +69,12 @@ public sealed class SessionParts(DataFolder folder, NodeIdentity identity, PeerB
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
                 Logger.LogWarning("It could not be noted beside the homes that they are in use: {Reason}", failure.Message);
+                HomesTime.Forget(Folder);
             }
         }
     }
+
+    private const long MaxSkewMs = 60_000;
 
     private readonly Lock _homes = new();
     private long _homesMs;

@@ -136,10 +136,11 @@ internal static class StartCheck
         new(() => parts.Identity.Certificate, new PeerCertificates(parts.Identity.Authority, _ => false), _ => { });
 
     /// <summary>Null when none comes, which says nothing against us.</summary>
-    private static async Task<LinkAnswer?> AskAsync(PeerChannels channels, LinkOpening question, string node, string address, CancellationToken stop)
+    public static async Task<LinkAnswer?> AskAsync(
+        PeerChannels channels, LinkOpening question, string node, string address, CancellationToken stop, TimeSpan? timeout = null)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        patience.CancelAfter(Patience);
+        patience.CancelAfter(timeout ?? Patience);
         try
         {
             var link = await channels.LinkAsync(node, address, PeerProtocol.Messages, patience.Token).ConfigureAwait(false);

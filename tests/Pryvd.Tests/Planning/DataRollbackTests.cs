@@ -271,7 +271,7 @@ public sealed class DataRollbackTests
         {
             var standbys = State.Running.Assignments.All.Where(item => item.Standby == node.Id).ToImmutableDictionary(
                 item => item.Instance,
-                item => new StandbyCopy(NowMs, 0, "") { Kept = _kept.GetValueOrDefault(item.Instance).Copy });
+                item => new StandbyCopy(NowMs, 0, "") { Lineage = item.History.Lineage, Term = item.History.StandbyTerm, Kept = _kept.GetValueOrDefault(item.Instance).Copy });
             var homes = State.Running.LeftHomes.Values.Where(home => home.Node == node.Id).Select(home => home.Instance).ToList();
             var report = new NodeReport
             {

@@ -91,6 +91,11 @@ internal sealed class PlanWorld
         }
     }
 
+    public void Change(InstanceId instance, Func<Assignment, Assignment> change) =>
+        Running(running => running with { Assignments = running.Assignments.Put(change(running.Assignments.Find(instance)!)) });
+
+    public void Remember(LeftHome left) => Running(running => running with { LeftHomes = running.LeftHomes.SetItem(left.Instance, left) });
+
     public void SetUsers(InstanceId instance, int count) => State = State with { UserCounts = State.UserCounts.SetItem(instance, count) };
 
     public void Cordon(string name, bool cordoned) => Put(Node(name) with { Cordoned = cordoned, Changed = Next() });

@@ -29,7 +29,7 @@ public sealed class OldObserverTests(OneNode cluster) : IClassFixture<OneNode>
 
         StartCount.Write(observer.Host.Folder, 1, 0);
         await StartAgainAsync(observer);
-        await Within.UntilAsync(() => Far!.OldDisk is not null && observer.Host.Standing == NodeStanding.Running);
+        await Within.UntilAsync(() => Far!.OldDisk is not null && observer.Host is { Standing: NodeStanding.Running, Session.Parts.Trust.IsVerified: true });
 
         // It counts on from what the cluster was told, so nothing is lost by a start before the next report.
         Assert.Equal(3, StartCount.Read(observer.Host.Folder).Starts);

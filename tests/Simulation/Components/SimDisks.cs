@@ -1,6 +1,7 @@
 using Pryvd.Agent.Core;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 
 namespace Simulation.Components;
 
@@ -12,7 +13,7 @@ internal sealed class SimDisks
     public Dictionary<(InstanceId Instance, long Job), long> Arriving { get; } = [];
 
     /// <summary>Standbys: how many writes each holds, of which moment, and the job that makes it the home.</summary>
-    public Dictionary<InstanceId, (long Written, long MomentMs, long Job)> Standbys { get; } = [];
+    public Dictionary<InstanceId, (long Written, long MomentMs, long Job, long Term)> Standbys { get; } = [];
 
     /// <summary>What instances have of the one user whom <see cref="SimClient"/> plays.</summary>
     public Dictionary<InstanceId, SimUser> Users { get; } = [];
@@ -41,7 +42,7 @@ internal sealed class SimDisks
             Homes.TryAdd(order.Instance, (0, 0));
         }
 
-        return Homes.TryGetValue(order.Instance, out var home) && HomeClaims.IsHomeOf(order, home.Job, order.Generation);
+        return Homes.TryGetValue(order.Instance, out var home) && CopyPolicy.MayStartFromHome(order, home.Job, order.Generation);
     }
 
     /// <summary>As the agent's <c>FormerHomes</c>: what was given away is no home any more, and what never became one is deleted.</summary>

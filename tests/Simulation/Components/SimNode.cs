@@ -94,7 +94,7 @@ internal sealed class SimNode
             var source = _run.Nodes.Single(node => node.Id == held.Node);
             if (source is { IsUp: true, IsFrozen: false } && source.Disk.Homes.TryGetValue(held.Instance, out var home) && _run.State.At(source.Applied).Running.Assignments.Find(held.Instance) is { } known && known.Node == source.Id && known.Standby == Id)
             {
-                Disk.Standbys[held.Instance] = (home.Written, ComponentRun.StartMs + _run.Heart.Now, 0);
+                Disk.Standbys[held.Instance] = (home.Written, ComponentRun.StartMs + _run.Heart.Now, 0, held.History.StandbyTerm);
             }
         }
 
@@ -311,7 +311,7 @@ internal sealed class SimNode
     {
         var sequence = report.Message.Sequence;
         report.Message.Work.Add(_work.Reports(_run.State.At(Applied)));
-        report.Message.Standbys.Add(Disk.Standbys.Select(item => new StandbyReport { Component = item.Key.Component, Ordinal = item.Key.Number, MomentMs = item.Value.MomentMs }));
+        report.Message.Standbys.Add(Disk.Standbys.Select(item => new StandbyReport { Component = item.Key.Component, Ordinal = item.Key.Number, MomentMs = item.Value.MomentMs, Term = item.Value.Term }));
         var isAnswered = false;
         Later(report.PatienceMs, () =>
         {

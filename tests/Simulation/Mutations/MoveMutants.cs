@@ -9,6 +9,6 @@ public static class MoveMutants
         new("nobody knows which copy is the newer one", "pryvd/Commands/DecideCommand.Giving.cs", "            HomeJob = job,\n", ""),
         new("the last copy of a user's data is made while the user writes", "pryvd/Operations/Users/UserMoveJob.cs", "IsLast: job is { Step: \"switch\", State: JobState.Running }", "IsLast: false"),
         new("the source keeps the home that it gave away", "pryvd/Agent/Core/HomeClaims.cs", "node != self && last > job", "node != self && last < job"),
-        new("an older copy is taken for the home", "pryvd/Agent/Core/HomeClaims.cs", "job >= order.HomeJob", "job >= 0"),
+        new("an older copy is taken for the home", "pryvd/Model/Copies/CopyPolicy.Lineage.cs", "job >= order.HomeJob", "job >= 0"),
     ];
 }

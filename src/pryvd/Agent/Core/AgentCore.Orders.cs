@@ -132,6 +132,16 @@ public sealed partial class AgentCore
         return facts.Status is { State: InstanceState.Healthy } ? unwatched with { Health = new HealthFacts(run.Run, true, StatusNote.ChecksAwaited.Sentence()) { Note = StatusNote.ChecksAwaited } } : unwatched;
     }
 
+    /// <summary>An instance that has run since the machine booted may start again: its disk cannot have been exchanged since.</summary>
+    private LocalStep? AwaitedDisk(InstanceFacts facts)
+    {
+        var hasRunSinceBoot = facts.LastEnd is { End: { EndedBootMs: > 0 } end } last && facts.IsOfOrder(last)
+            && (end.Cause is RunEndCause.Exited or RunEndCause.OutOfMemory || facts.Unwell?.Run == last.Run);
+        return _orders.Unverified.Contains(facts.Instance.Whole) && !hasRunSinceBoot
+            ? LocalStep.Say(InstanceState.Pending, "waits until its node has verified that its disk is not an older copy")
+            : null;
+    }
+
     private OrderMark Mark(Assignment order) => new(_orders.Epoch, order.Generation);
 
     private void SayRefusal(string refusal)

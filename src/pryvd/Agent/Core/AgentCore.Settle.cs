@@ -82,7 +82,7 @@ public sealed partial class AgentCore
             : LocalDiff.Of(facts, VersionOf(facts), facts.Order is { } order ? Mark(order) : OrderMark.None, _nowMs);
         step = step.Action switch
         {
-            LocalAction.Start => AwaitedParts(facts) ?? step,
+            LocalAction.Start => AwaitedDisk(facts) ?? AwaitedParts(facts) ?? step,
             LocalAction.None when HasLostNetwork(facts) => LostNetwork(facts),
             LocalAction.None when IsToStartAgain(facts) => LocalStep.Say(InstanceState.Starting, LocalDiff.FormerEnds) with { Action = LocalAction.Stop, Run = facts.Again!.Value },
             _ => step,

@@ -9,12 +9,6 @@ namespace Pryvd.Agent.Core;
 /// </summary>
 public static class HomeClaims
 {
-    /// <summary>Whether a copy is the data that an order wants, and not an older one.</summary>
-    /// <param name="order">Of the instance.</param>
-    /// <param name="job">That brought the copy.</param>
-    /// <param name="generation">Of the order under which it was made.</param>
-    public static bool IsHomeOf(Assignment order, long job, long generation) => job >= order.HomeJob && generation >= order.HomeFrom;
-
     /// <summary>The job that gave a home of this node to another one; null for none.</summary>
     public static long? GivenAwayBy(ClusterState state, NodeId self, InstanceId instance, long job) =>
         HolderOf(state, instance) is var (node, last) && node != self && last > job ? last : null;

@@ -25,6 +25,9 @@ public sealed record Orders(
     /// <summary>Whether the cluster records the code of a status, which it does from command set 5 on.</summary>
     public bool RecordsNotes { get; init; }
 
+    /// <summary>Instances that do not start yet, because this node's disk may be an older image.</summary>
+    public ImmutableHashSet<InstanceId> Unverified { get; init; } = [];
+
     public static Orders Of(ClusterState state, NodeId self, Epoch epoch, LogIndex applied)
     {
         var mine = state.Running.Assignments.On(self).SelectMany(ProgramsOf).ToImmutableSortedDictionary(a => a.Instance, a => a);
@@ -44,7 +47,7 @@ public sealed record Orders(
 
     /// <summary>Whether both have the same orders and records. Changes elsewhere in the state do not matter.</summary>
     public bool SaysTheSameAs(Orders other) =>
-        Epoch == other.Epoch && Known == other.Known
+        Epoch == other.Epoch && Known == other.Known && Unverified.SetEquals(other.Unverified)
         && Mine.Count == other.Mine.Count && Mine.Values.Zip(other.Mine.Values).All(pair => ReferenceEquals(pair.First, pair.Second))
         && Recorded.Count == other.Recorded.Count && Recorded.Values.Zip(other.Recorded.Values).All(pair => pair.First == pair.Second);
 }

@@ -30,18 +30,9 @@ internal sealed partial class HomeFolders
     /// <exception cref="IOException">There is data already, the folder is none that can be given, or the disk refused.</exception>
     public void Adopt(Assignment order, string from, Func<InstanceId, bool> isHome, HomeMarker? marker)
     {
-        RequireLost(order);
-        ArrivedOwners.Require(order);
-        var (source, home) = (Path.TrimEndingDirectorySeparator(Path.GetFullPath(from)), paths.Home(order.Instance));
-        if (!Directory.Exists(source) || new DirectoryInfo(source).LinkTarget is not null)
-        {
-            throw new IOException($"{source} is no folder on this node{(Path.Exists(source) ? "; name the folder itself, not a file or a link" : "")}.");
-        }
-
+        var (source, home) = (RequireAdoptable(order, from, isHome), paths.Home(order.Instance));
         if (source != home)
         {
-            RequireFree(source, isHome);
-            RequireNoOtherNodes(order, source);
             if (HomeMarker.Read(home) is not null)
             {
                 // An older copy of the instance's data.
@@ -58,6 +49,28 @@ internal sealed partial class HomeFolders
         new HeldNotes(paths).Write(order.Instance);
         HomeMarker.OfReturned(clusterId, order, clock.GetUtcNow(), marker).Write(home);
         Make(order with { HomeMade = true });
+    }
+
+    /// <summary>Checks that <see cref="Adopt"/> would accept the folder, without changing anything.</summary>
+    /// <returns>The folder's normalized path.</returns>
+    /// <exception cref="IOException">The instance has its data, or the folder cannot be adopted.</exception>
+    public string RequireAdoptable(Assignment order, string from, Func<InstanceId, bool> isHome)
+    {
+        RequireLost(order);
+        ArrivedOwners.Require(order);
+        var (source, home) = (Path.TrimEndingDirectorySeparator(Path.GetFullPath(from)), paths.Home(order.Instance));
+        if (!Directory.Exists(source) || new DirectoryInfo(source).LinkTarget is not null)
+        {
+            throw new IOException($"{source} is no folder on this node{(Path.Exists(source) ? "; name the folder itself, not a file or a link" : "")}.");
+        }
+
+        if (source != home)
+        {
+            RequireFree(source, isHome);
+            RequireNoOtherNodes(order, source);
+        }
+
+        return source;
     }
 
     /// <summary>The marker that a folder has from the instance; null for none. That of another instance or cluster says nothing of who has left this one.</summary>

@@ -1,9 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Pryvd.Agent.Core;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Model.Rows;
 
 namespace Pryvd.Agent.Data;
@@ -53,7 +53,7 @@ internal sealed partial record HomeMarker(string ClusterId, string Instance, lon
     public DateTimeOffset Line => ReplacedAt ?? MadeAt;
 
     /// <summary>Whether it is the home that an order wants, and not an older copy.</summary>
-    public bool IsHomeOf(Assignment order) => Generation == NoOrderYet || HomeClaims.IsHomeOf(order, Job, Generation);
+    public bool IsHomeOf(Assignment order) => Generation == NoOrderYet || CopyPolicy.MayStartFromHome(order, Job, Generation);
 
     /// <summary>The marker as it counts on a node that came back with an older disk: a home that has not served since then is a copy that came back.</summary>
     /// <param name="disk">Null where the node never did.</param>

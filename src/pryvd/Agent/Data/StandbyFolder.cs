@@ -261,7 +261,14 @@ internal sealed partial record StandbyFolder(string Path)
 /// <param name="HeldMs">For how long the instance stood still for it.</param>
 /// <param name="Job">The job that makes it the home; 0 for none.</param>
 /// <param name="Kept">Another one that no round changes; it may be the same.</param>
-internal sealed record WholeTree(string Tree, long MomentMs, int HeldMs, long Job = 0, KeptTree? Kept = null);
+internal sealed record WholeTree(string Tree, long MomentMs, int HeldMs, long Job = 0, KeptTree? Kept = null)
+{
+    /// <summary>The lineage of the instance when the round began.</summary>
+    public long Lineage { get; init; }
+
+    /// <summary>The term of the standby when the round began.</summary>
+    public long Term { get; init; }
+}
 
 /// <summary>A tree from before an update.</summary>
 /// <param name="MomentMs">As of the whole one.</param>

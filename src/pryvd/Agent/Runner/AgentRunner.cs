@@ -214,8 +214,16 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
         for (var at = 0L; !_removal.Proven.IsCompleted;)
         {
             var moved = session.Store.RunningMoved;
+            var trustChanged = session.Parts.Trust.Changed;
             var view = session.Store.Read();
-            var orders = Orders.Of(view.State, self, session.Epoch, view.Position.Index);
+            var unverified = session.Parts.Trust.Waiting(view.State, self);
+            if (trustChanged.IsCompleted)
+            {
+                // The disk may have been verified with a newer state than this one.
+                continue;
+            }
+
+            var orders = Orders.Of(view.State, self, session.Epoch, view.Position.Index) with { Unverified = unverified };
             if (!orders.SaysTheSameAs(last) || Stopwatch.GetElapsedTime(at) > AppliedPace)
             {
                 (last, at) = (orders, Stopwatch.GetTimestamp());
@@ -226,7 +234,7 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
             var more = last.Applied < view.Position.Index
                 ? Task.Delay(AppliedPace, woken.Token)
                 : session.Store.WaitAppliedAsync(view.Position.Index.Next(), woken.Token);
-            await Task.WhenAny(moved, more, _removal.Proven).ConfigureAwait(false);
+            await Task.WhenAny(moved, more, trustChanged, _removal.Proven).ConfigureAwait(false);
             await woken.CancelAsync().ConfigureAwait(false);
             _stop.Token.ThrowIfCancellationRequested();
         }

@@ -1,9 +1,11 @@
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Pryv.V1;
+using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
-using Pryvd.Rpc;
+using Pryvd.Membership;
 using Pryvd.Model.Components;
+using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Runner;
 
@@ -22,20 +24,29 @@ internal static class DataDeciding
 
         try
         {
+            var reply = new DecideDataReply { Node = parts.Self.Name, Folder = parts.Self.Paths.Home(instance) };
+            if (IsUnverifiedHome(parts, order, request.Adopt))
+            {
+                parts.Session.Parts.Trust.Release(instance);
+                parts.Session.Parts.Logger.LogWarning("{Instance} starts from an unverified disk, as requested", instance);
+                return (instance, reply);
+            }
+
             parts.Folders.RequireLost(order);
             await RequireIdleAsync(parts, instance, cancel).ConfigureAwait(false);
-            var reply = new DecideDataReply { Node = parts.Self.Name, Folder = parts.Self.Paths.Home(instance) };
             if (request.DecisionCase == DecideDataRequest.DecisionOneofCase.Adopt)
             {
-                Adopt(parts, order, request, here.ContainsKey);
+                await AdoptAsync(parts, order, request, here.ContainsKey, cancel);
                 parts.Session.Parts.Logger.LogWarning("{Instance} has the data of {Folder} from now on: somebody asked for it", instance, request.Adopt);
             }
             else
             {
+                await DataReports.RecordReplacementAsync(parts.Leader, parts.Session, order, "its data was given up", cancel);
                 reply.PutAside = parts.Folders.Forget(order) ?? "";
                 parts.Session.Parts.Logger.LogWarning("{Instance} begins with an empty home: somebody gave its data up", instance);
             }
 
+            parts.Session.Parts.Trust.Release(instance);
             return (instance, reply);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or DriverException)
@@ -44,7 +55,17 @@ internal static class DataDeciding
         }
     }
 
-    private static void Adopt(AgentParts parts, Assignment order, DecideDataRequest request, Func<InstanceId, bool> isHome)
+    /// <summary>Whether the folder is the instance's intact home, which waits only because no leader has verified the disk.</summary>
+    private static bool IsUnverifiedHome(AgentParts parts, Assignment order, string folder)
+    {
+        var home = parts.Self.Paths.Home(order.Instance);
+        return parts.Session.Parts.Trust.Waiting(parts.Session.Store.Read().State, parts.Self.Node).Contains(order.Instance)
+            && Path.TrimEndingDirectorySeparator(Path.GetFullPath(Path.Combine(parts.Self.Paths.Data, folder))) == home
+            && HomeFolders.Problem(order, home) is null;
+    }
+
+    private static async Task AdoptAsync(
+        AgentParts parts, Assignment order, DecideDataRequest request, Func<InstanceId, bool> isHome, CancellationToken cancel)
     {
         var (folder, former) = (Path.Combine(parts.Self.Paths.Data, request.Adopt), FormerUsers.Of(parts));
         var marker = request.AsOfMs > 0 ? former.MarkerAsOf(order, DateTimeOffset.FromUnixTimeMilliseconds(request.AsOfMs)) : parts.Folders.MarkerOf(order, folder);
@@ -53,6 +74,8 @@ internal static class DataDeciding
             throw new IOException($"{folder} is left alone: {problem}.{(marker is null ? " If you know from when its data is, say so with --as-of." : "")}");
         }
 
+        parts.Folders.RequireAdoptable(order, folder, isHome);
+        await DataReports.RecordReplacementAsync(parts.Leader, parts.Session, order, "it adopted a folder", cancel);
         parts.Folders.Adopt(order, folder, isHome, marker);
     }
 

@@ -42,5 +42,7 @@ internal sealed class StandbyBook
     public IEnumerable<StandbyReport> Reports() => _all.Select(item => new StandbyReport
     {
         Component = item.Key.Component, Ordinal = item.Key.Number, MomentMs = item.Value.MomentMs, HeldMs = item.Value.HeldMs, Problem = item.Value.Problem, KeptVersion = item.Value.Kept?.Version ?? 0, KeptMomentMs = item.Value.Kept?.MomentMs ?? 0,
+        Lineage = item.Value.Lineage,
+        Term = item.Value.Term,
     });
 }

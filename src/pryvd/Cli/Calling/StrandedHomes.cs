@@ -21,7 +21,12 @@ internal sealed class StrandedHomes
     private string Names => Lines.Names([.. Lost.Select(instance => instance.Id)]);
 
     /// <summary>Who loses what, and what would save it. It begins with a blank; empty when there are none, or when the state cannot be read.</summary>
-    public string Warning => Lost.Count == 0 ? ""
+    public string Warning => HomesWarning + (LastCopies.Length > 0 ? $" {LastCopies}" : "");
+
+    /// <summary>Names the standbys and other copies that are the last of their instance; empty if there are none.</summary>
+    public string LastCopies { get; private init; } = "";
+
+    private string HomesWarning => Lost.Count == 0 ? ""
         : $" {Lines.Names([.. Lost.Select(instance => $"{instance.Id} (last saved: {When(instance)})")])} {(Lost.Count == 1 ? "loses its" : "lose their")} data: it stays in that machine's data folder, in homes/, and no other node takes it up. "
         + (IsSilent ? "What was not saved is on that machine's disk alone." : $"'pryvd component move {Lost[0].Id}' brings it to another node first, and 'pryvd backup create {string.Join(' ', Lost.Take(10).Select(instance => instance.Id))}' saves it.");
 
@@ -51,6 +56,7 @@ internal sealed class StrandedHomes
             {
                 Lost = [.. all.Where(instance => instance.Node == name && instance.Home != Anywhere && instance.Role != "follower" && !all.Exists(other => TakesOver(other, instance)))],
                 Asked = call,
+                LastCopies = known.LastCopiesWarning,
                 IsSilent = known.Node?.State is "dead" or "unreachable",
             };
         }

@@ -34,6 +34,12 @@ internal static class ComponentFailover
         var reply = await call.Read(options => call.Daemon.Components.ExplainInstanceAsync(new ExplainInstanceRequest { Instance = name }, options));
         var (home, standby) = (reply.Instance?.Node ?? "", reply.Instance?.Standby);
         var age = standby is { MomentMs: > 0 } ? $"whose data is {Age.Of(Math.Max(0, call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds() - standby.MomentMs))} old, of {call.Output.Time(standby.MomentMs)}" : "of which nobody knows how old it is";
+        if (standby is { Replaced: true })
+        {
+            age += ". That copy is from before the data was replaced by a restore, rollback, adopt or forget-data, "
+                + "so the replaced data comes back";
+        }
+
         return standby is null ? $"{Visible.Of(name)} has no standby that it could go on with."
             : $"{Visible.Of(name)} goes on with its standby on node {standby.Node}, {age}. What it wrote since is lost.{(home != "" && reply.Instance is { Leased: false } ? $" The machine of node {home} must be off, or both may write: say yes only when it is." : "")}";
     }

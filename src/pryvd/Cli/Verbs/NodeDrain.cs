@@ -13,16 +13,17 @@ internal static class NodeDrain
     {
         var (name, cause) = (NodeOperation.Name(), NodeOperation.Cause());
         var detach = new Option<bool>("--detach") { Description = "Do not wait until all that may go has gone [default: wait 5m, or --timeout]" };
+        var acceptLoss = NodeOperation.AcceptLoss();
         return new Verb(
             "drain", "Empty a node: it gets nothing new, and what may run elsewhere goes there, one instance of a component at a time",
-            "pryvd node drain n2 --cause 'new disk'", "pryvd node drain n2 --timeout 20m") { name, cause, detach }
+            "pryvd node drain n2 --cause 'new disk'", "pryvd node drain n2 --timeout 20m") { name, cause, detach, acceptLoss }
         .Does(kit, async call =>
         {
             var node = call.Value(name);
 
             // Something may have left before the first look at what becomes of it.
             var before = call.Value(detach) ? [] : await InstancesOn.Node(call, node);
-            var reply = await NodeOperation.Ask(call, "drain", node, call.Value(cause));
+            var reply = await NodeOperation.Ask(call, "drain", node, call.Value(cause), call.Value(acceptLoss));
             var stays = call.Value(detach) ? [] : await Wait(call, node, before, reply);
             var json = Shapes.Write(reply);
             json["stays"] = new JsonArray([.. stays.Select(id => JsonValue.Create(id))]);

@@ -15,6 +15,9 @@ internal static class NodeOperation
 
     public static Option<bool> MayLeave() => new("--may-leave") { Description = "Also out of the datacenter, group or tag in which 'stays_in' of the component keeps the data" };
 
+    public static Option<bool> AcceptLoss() =>
+        new("--accept-loss") { Description = "Proceed although the node has the only or newest copy of an instance's data" };
+
     public static Verb Create(Kit kit, string action, string description, string said, params string[] examples)
     {
         var (name, cause) = (Name(), Cause());
@@ -26,6 +29,6 @@ internal static class NodeOperation
         });
     }
 
-    public static Task<WriteReply> Ask(Call call, string action, string node, string? cause) => call.Write((id, options) =>
-        call.Daemon.Nodes.OperateNodeAsync(new OperateNodeRequest { RequestId = id, Node = node, Action = action, Cause = cause ?? "" }, options));
+    public static Task<WriteReply> Ask(Call call, string action, string node, string? cause, bool acceptLoss = false) => call.Write((id, options) =>
+        call.Daemon.Nodes.OperateNodeAsync(new OperateNodeRequest { RequestId = id, Node = node, Action = action, Cause = cause ?? "", AcceptLoss = acceptLoss }, options));
 }

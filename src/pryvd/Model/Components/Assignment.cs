@@ -1,4 +1,5 @@
 using Pryv.Consensus;
+using Pryvd.Model.Copies;
 
 namespace Pryvd.Model.Components;
 
@@ -85,6 +86,8 @@ public sealed record Assignment
     public NodeId? Standby { get; init; }
 
     public RollbackData Rollback { get; init; } = RollbackData.None;
+
+    public DataHistory History { get; init; } = DataHistory.None;
 
     /// <summary>Raised to ask for a restart; the agent restarts when it has started with a lower one.</summary>
     public required long Restart { get; init; }

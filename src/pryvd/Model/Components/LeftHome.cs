@@ -1,4 +1,5 @@
 using Pryv.Consensus;
+using Pryvd.Model.Copies;
 
 namespace Pryvd.Model.Components;
 
@@ -10,4 +11,9 @@ namespace Pryvd.Model.Components;
 public sealed record LeftHome(InstanceId Instance, NodeId Node, LogIndex Since, long Job = 0, bool WasPrimary = false, long From = 0)
 {
     public RollbackData Rollback { get; init; } = RollbackData.None;
+
+    /// <summary>The node that still has the instance's standby; null for none.</summary>
+    public NodeId? Standby { get; init; }
+
+    public DataHistory History { get; init; } = DataHistory.None;
 }

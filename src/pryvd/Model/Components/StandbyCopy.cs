@@ -8,6 +8,12 @@ public sealed record StandbyCopy(long MomentMs, int HeldMs, string Problem)
 {
     public bool IsWhole => MomentMs > 0;
 
+    /// <summary>The <see cref="Copies.DataHistory.Lineage"/> under which the copy was made.</summary>
+    public long Lineage { get; init; }
+
+    /// <summary>The <see cref="Copies.DataHistory.StandbyTerm"/> in which the copy was made.</summary>
+    public long Term { get; init; }
+
     /// <summary>The copy from before an update; null for none.</summary>
     public KeptCopy? Kept { get; init; }
 }

@@ -285,7 +285,7 @@ public static partial class CopyPolicy
     private static RetentionDecision? DecideStandby(DataCopy standby, RetentionContext context)
     {
         var assignment = AssignmentOfCopy(context.State, standby);
-        var isKept = assignment is null || assignment.Standby == standby.Node;
+        var isKept = assignment is null || assignment.Standby == standby.Node || assignment.History.FormerStandby == standby.Node;
         if (assignment?.Node == standby.Node)
         {
             var home = context.LocalHome;

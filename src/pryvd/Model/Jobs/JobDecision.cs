@@ -24,6 +24,9 @@ public sealed record JobDecision(InstanceId Instance, string Action, string Reas
     /// <summary>The data from before an update, or a backup, has replaced the data that a rollback was waiting to replace.</summary>
     public const string DataReturned = "data_returned";
 
+    /// <summary>Its data was replaced. Copies of the previous data do not take over by themselves.</summary>
+    public const string Replace = "replace";
+
     /// <summary>For a move: who gets it.</summary>
     public NodeId Node { get; init; }
 

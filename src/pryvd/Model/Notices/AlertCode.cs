@@ -86,6 +86,8 @@ public sealed record AlertCode(string Name, NoticeKind Kind, string Meaning)
 
     public static readonly AlertCode MachineCloned = Register("machine_cloned", NoticeKind.Machine, "A clone of a node's machine was started.");
 
+    public static readonly AlertCode DiskUnverified = Register("disk_unverified", NoticeKind.Instance, "An instance is not started until a leader confirms that its node's disk is not an older copy.");
+
     public static readonly AlertCode OldDisk = Register("old_disk", NoticeKind.Machine, "A node came back with an older copy of its disk.");
 
     public static readonly AlertCode DataLeftBehind = Register("data_left_behind", NoticeKind.Machine, "A node has data of an instance that now runs elsewhere or no longer exists.");

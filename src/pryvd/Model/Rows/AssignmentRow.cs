@@ -39,6 +39,7 @@ public static class AssignmentRow
         Runs = row.Has("runs") ? row.Objects("runs", run => new PastRun(run.Number("start_ms"), run.Number("end_ms"), run.OptionalText("failure"))) : [],
         Standby = row.Has("standby") ? new NodeId(row.Text("standby")) : null,
         Rollback = RollbackDataRow.Read(row),
+        History = DataHistoryRow.Read(row),
         Reason = row.Text("reason"),
         Changed = row.Index("changed"),
     });
@@ -76,6 +77,7 @@ public static class AssignmentRow
         .Unchanged(item.Unchanged)
         .OptionalText("standby", item.Standby?.Value)
         .Rollback(item.Rollback)
+        .History(item.History)
         .OptionalText("role", item.Role == InstanceRole.Alone ? null : item.Role.Word())
         .Text("reason", item.Reason);
 

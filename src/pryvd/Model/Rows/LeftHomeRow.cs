@@ -13,11 +13,15 @@ public static class LeftHomeRow
         .OptionalNumber("primary", item.WasPrimary ? 1 : 0)
         .OptionalNumber("home_from", item.From)
         .Rollback(item.Rollback)
+        .OptionalText("standby", item.Standby?.Value)
+        .History(item.History)
         .End();
 
     public static LeftHome Read(string key, string json) => RowReader.Read(key, json, row =>
         new LeftHome(row.Instance(), new NodeId(row.Text("node")), row.Index("since"), row.OptionalNumber("job"), row.OptionalNumber("primary") == 1, row.OptionalNumber("home_from"))
         {
             Rollback = RollbackDataRow.Read(row),
+            Standby = row.Has("standby") ? new NodeId(row.Text("standby")) : null,
+            History = DataHistoryRow.Read(row),
         });
 }

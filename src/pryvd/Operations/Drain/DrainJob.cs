@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
@@ -11,16 +12,17 @@ public static class DrainJob
     private const string Name = "drain";
     private const string Node = "node";
     private const string Before = "before";
+    private const string AcceptsLoss = "accept_loss";
 
     public static readonly JobKind Kind = new(Name, [new("drain", Drain, Restore), new("leave", Leave)]);
 
-    public static Job Of(Node node) => new()
+    public static Job Of(Node node, bool acceptsLoss = false) => new Job
     {
         Kind = Name,
         Subjects = [$"node/{node.Name}"],
         Values = ImmutableSortedDictionary<string, string>.Empty.Add(Node, node.Name),
         Step = Kind.Steps[0].Name,
-    };
+    }.With(AcceptsLoss, acceptsLoss ? "yes" : "");
 
     /// <summary>Instances on the node that may run elsewhere, and primaries that another copy can follow.</summary>
     internal static IReadOnlyList<string> Leaving(ClusterState state, Node node) =>
@@ -47,9 +49,42 @@ public static class DrainJob
         }
 
         var leaving = Leaving(input.State, node);
+        if (leaving.Count == 0 && job[AcceptsLoss].Length == 0 && AwaitedStandby(input, node) is { } held)
+        {
+            return NodeBefore.Wanted(node) == NodeState.Draining
+                ? StepResult.Wait(WaitForStandby(job, input, held))
+                : new StepResult(StepTurn.Fail, $"the drain of {node.Name} was ended while the standby of {held.Instance} was still there");
+        }
+
         return leaving.Count == 0 ? StepResult.Done($"{node.Name} is drained; 'pryvd node restore {node.Name}' ends that")
             : NodeBefore.Wanted(node) == NodeState.Draining ? StepResult.Wait($"waits until {JobText.Names(leaving)} {(leaving.Count == 1 ? "has" : "have")} left; 'pryvd component explain {leaving[0]}' says what that waits for")
             : new StepResult(StepTurn.Fail, $"{node.Name} is {NodeBefore.Wanted(node).Word()} now: somebody ended the drain while {JobText.Names(leaving)} {(leaving.Count == 1 ? "was" : "were")} still there");
+    }
+
+    /// <summary>An instance that still depends on its standby on the node. One that no other node could take is not waited for.</summary>
+    private static Assignment? AwaitedStandby(StepInput input, Node node)
+    {
+        if (node.IsSilent)
+        {
+            return null;
+        }
+
+        var all = input.State.Running.Assignments.All;
+        return all.FirstOrDefault(held => held.History.FormerStandby == node.Id)
+            ?? all.Where(held => held.Standby == node.Id)
+                .FirstOrDefault(held => CopyPolicy.IsHomeUnavailable(input.State, held) || input.DestinationOf(held, null).Node is not null);
+    }
+
+    private static string WaitForStandby(Job job, StepInput input, Assignment held)
+    {
+        if (CopyPolicy.IsHomeUnavailable(input.State, held))
+        {
+            return $"{job[Node]} has the newest copy of {held.Instance}, whose home is unavailable; "
+                + $"waits until the home is back or 'pryvd component failover {held.Instance}' has run";
+        }
+
+        return $"waits until another node has a complete standby of {held.Instance}; "
+            + $"'pryvd component show {held.Instance.Component}' shows its progress";
     }
 
     private static StepResult Restore(Job job, StepInput input) => input.State.Nodes.FindLiving(job[Node]) is { } node && NodeBefore.Wanted(node) == NodeState.Draining

@@ -1,3 +1,4 @@
+using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -58,12 +59,21 @@ public sealed record StepInput
     /// <summary>Whether a node was taken out of the cluster. It never comes back.</summary>
     public bool IsGone(NodeId node) => State.Nodes.Find(node) is null or { IsGone: true };
 
+    /// <summary>Whether the instance was deleted or scaled away, so that no node can be given its home.</summary>
+    public bool IsBeingRemoved(Assignment held) =>
+        State.Running.Components.GetValueOrDefault(held.Instance.Component) is not { Deleting: false } component
+        || !component.Spec.Has(held.Instance);
+
     /// <summary>What a step wants of an instance, decided from the records that it sees.</summary>
     public JobDecision Wish(Assignment held, string action, string reason) => new(held.Instance, action, reason)
     {
         ComponentVersion = State.Running.Components[held.Instance.Component].Version,
         AssignmentChanged = held.Changed,
     };
+
+    /// <summary>Starts a new lineage, once a job has replaced the data of an instance and before that instance starts.</summary>
+    public IReadOnlyList<JobDecision> Replaced(Assignment held, string reason) =>
+        DataHistories.AreKnown(State) ? [Wish(held, JobDecision.Replace, reason)] : [];
 }
 
 /// <summary>Where an instance can go now, or why it cannot.</summary>

@@ -33,6 +33,11 @@ public static class RehomeJob
             return Fail($"there is no {instance} any more");
         }
 
+        if (input.IsBeingRemoved(held))
+        {
+            return Fail($"{instance} is being removed");
+        }
+
         // What was stopped for this job says only that.
         if (held.Wanted && !LostHome.IsHomeGone(input.State, held) && !LostHome.Is(input.State, held))
         {

@@ -132,10 +132,11 @@ public static class RestoreJob
         }
 
         var done = job with { Work = null };
+        var replaced = input.Replaced(held, $"job {job.Id} replaced its data");
         return (input.ResultOf(work), way) switch
         {
-            ({ State: WorkState.Done } result, Restored) => StepResult.Done() with { Job = done.With(Notice, result.Detail) },
-            ({ State: WorkState.Done } result, _) => new StepResult(StepTurn.Fail, $"{held.Instance} has its former data again: {job[Why]}{(result.Detail.Length > 0 ? $". {result.Detail}" : "")}") with { Job = done },
+            ({ State: WorkState.Done } result, Restored) => StepResult.Done() with { Job = done.With(Notice, result.Detail), Instances = replaced },
+            ({ State: WorkState.Done } result, _) => new StepResult(StepTurn.Fail, $"{held.Instance} has its former data again: {job[Why]}{(result.Detail.Length > 0 ? $". {result.Detail}" : "")}") with { Job = done, Instances = replaced },
             ({ State: WorkState.Failed or WorkState.Lost } failed, Restored) => StepResult.Done() with { Job = done.With(Why, failed.Detail), Then = "put-back" },
             ({ State: WorkState.Failed or WorkState.Lost } failed, _) => new StepResult(StepTurn.Halt, $"the former data of {held.Instance} could not be put back: {failed.Detail}") with { Job = done },
             _ => StepResult.Wait(job.Message),

@@ -12,6 +12,15 @@ namespace Pryvd.Operations;
 /// </summary>
 public static class FailoverJob
 {
+    /// <summary>Set when the leader started the job and no person chose the standby.</summary>
+    public const string ByItself = "by_itself";
+
+    /// <summary>The lineage of the instance when the job began.</summary>
+    private const string Lineage = "lineage";
+
+    /// <summary>Set when the standby is from before the instance's data was replaced.</summary>
+    private const string Replaced = "replaced";
+
     private const string Name = "failover";
     private const string To = "to";
     private const string Moment = "moment_ms";
@@ -37,6 +46,9 @@ public static class FailoverJob
         Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
         Step = Kind.Steps[0].Name,
     }.With(MachineOff, machineOff ? "yes" : "");
+
+    public static bool IsUnderWay(ClusterState state, Assignment held) =>
+        state.Jobs.Values.Any(job => job.IsOpen && job.Kind == Name && job.Subjects[0] == JobRules.SubjectOf(held.Instance));
 
     /// <summary>Why an instance cannot go on with its standby; null when it can.</summary>
     /// <param name="state">Of the cluster.</param>
@@ -65,8 +77,19 @@ public static class FailoverJob
     private static StepResult Check(Job job, StepInput input)
     {
         var instance = MoveJob.InstanceOf(job);
-        return input.State.Running.Assignments.Find(instance) is not { } held ? Fail($"there is no {instance}; 'pryvd component list' shows what there is")
-            : (Problem(input.State, held, input.StandbyOf(held)) ?? RunProblem(job, input.State, held)) is { } problem ? Fail(problem)
+        if (input.State.Running.Assignments.Find(instance) is not { } held)
+        {
+            return Fail($"there is no {instance}; 'pryvd component list' shows what there is");
+        }
+
+        var isReplaced = input.StandbyOf(held) is { IsWhole: true } copy && copy.Lineage != held.History.Lineage;
+        if (isReplaced && job[ByItself].Length > 0)
+        {
+            return Fail($"the standby of {instance} is from before its data was replaced");
+        }
+
+        job = job.With(Lineage, held.History.Lineage.ToString(CultureInfo.InvariantCulture)).With(Replaced, isReplaced ? "yes" : "");
+        return (Problem(input.State, held, input.StandbyOf(held)) ?? RunProblem(job, input.State, held)) is { } problem ? Fail(problem)
             : StepResult.Done() with { Job = job.With(Job.From, input.State.Nodes.Find(held.Node)?.Name ?? held.Node.Value).With(To, input.State.Nodes.Find(held.Standby!.Value)!.Name).With(Lost, HasLost(input.State, held) ? "yes" : "") };
     }
 
@@ -75,6 +98,21 @@ public static class FailoverJob
         if (input.State.Running.Assignments.Find(MoveJob.InstanceOf(job)) is not { } held || input.State.Nodes.FindLiving(job[To]) is not { } keeper || held.Standby != keeper.Id)
         {
             return StepResult.TakeBack($"the instance is gone, or {job[To]} does not keep its standby any more");
+        }
+
+        if (input.IsBeingRemoved(held))
+        {
+            return StepResult.TakeBack($"{held.Instance} is being removed");
+        }
+
+        if (keeper.State == NodeState.Dead)
+        {
+            return StepResult.TakeBack($"node {keeper.Name}, which keeps the standby of {held.Instance}, is dead");
+        }
+
+        if (held.History.Lineage != Number(job[Lineage]))
+        {
+            return StepResult.TakeBack($"the data of {held.Instance} was replaced after this failover began");
         }
 
         if (held.Wanted || job[Lost].Length == 0)
@@ -151,7 +189,8 @@ public static class FailoverJob
     }
 
     private static string DataOf(Job job) => string.Create(
-        CultureInfo.InvariantCulture, $"with its data of {DateTimeOffset.FromUnixTimeMilliseconds(Number(job[Moment])):yyyy-MM-dd HH:mm:ss} UTC, {Age.Of(Number(job[AgeMs]))} old");
+        CultureInfo.InvariantCulture, $"with its data of {DateTimeOffset.FromUnixTimeMilliseconds(Number(job[Moment])):yyyy-MM-dd HH:mm:ss} UTC, {Age.Of(Number(job[AgeMs]))} old")
+        + (job[Replaced].Length > 0 ? ", from before its data was replaced" : "");
 
     private static long Number(string text) => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
 

@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
@@ -7,32 +8,21 @@ namespace Pryvd.Operations;
 /// <summary>Instances with <c>home: standby</c> whose node has been silent, or without their data, for so long that they go on with their standby by themselves (S8).</summary>
 public static class Failovers
 {
-    private const string ByItself = "by_itself";
-
     /// <summary>That begin at a time; the next ones follow soon.</summary>
     private const int AtOnce = 20;
 
     /// <summary>After one that failed or was cancelled.</summary>
     private const long PauseMs = 30_000;
 
-    private const long UsualOldestMs = 3_600_000;
-
     /// <param name="state">Of the cluster.</param>
     /// <param name="silenceOf">For how long the leader has heard nothing of a node.</param>
     /// <param name="copyOf">The standby of an instance, as its node says; null for none.</param>
     /// <param name="timeMs">The cluster's time.</param>
     public static IEnumerable<Assignment> Due(ClusterState state, Func<NodeId, TimeSpan> silenceOf, Func<Assignment, StandbyCopy?> copyOf, long timeMs) =>
-        state.Running.Assignments.All.Where(held => held is { Spec.Home: HomePolicy.Standby, HomeMade: true, Standby: not null } && IsWanted(state, held) && (IsAway(state, held, silenceOf) || HasLost(state, held, timeMs)) && copyOf(held) is { IsWhole: true } copy && IsNew(state, held, copy, timeMs) && !CleanShutdown.LacksLastWrites(state, held, copy) && IsRested(state, held, timeMs)).Take(AtOnce);
+        state.Running.Assignments.All.Where(held => held is { Spec.Home: HomePolicy.Standby, HomeMade: true, Standby: not null } && IsWanted(state, held) && (IsAway(state, held, silenceOf) || HasLost(state, held, timeMs)) && CopyPolicy.MayStartFromStandby(state, held, copyOf(held), timeMs) == StandbyVerdict.Allowed && !CleanShutdown.LacksLastWrites(state, held, copyOf(held)) && IsRested(state, held, timeMs)).Take(AtOnce);
 
     /// <summary>As the leader begins it.</summary>
-    public static Job Of(Assignment held) => FailoverJob.Of(held.Instance, machineOff: false).With(ByItself, "yes");
-
-    /// <summary>
-    /// Where rounds have failed for long, going on would cost more than people expect, so they decide. They do so, too, where the home is on an older disk that has more than the standby, and only a backup is newer.
-    /// </summary>
-    private static bool IsNew(ClusterState state, Assignment held, StandbyCopy copy, long timeMs) =>
-        timeMs - copy.MomentMs <= Math.Max(UsualOldestMs, 3L * Standbys.EachMs(state.Settings, held.Spec))
-        && (held.HomeFrom == 0 || state.Nodes.Find(held.Node)?.OldDisk?.IsBefore(copy.MomentMs) == true);
+    public static Job Of(Assignment held) => FailoverJob.Of(held.Instance, machineOff: false).With(FailoverJob.ByItself, "yes");
 
     private static bool IsWanted(ClusterState state, Assignment held) =>
         state.Running.Components.GetValueOrDefault(held.Instance.Component) is { Stopped: false, Deleting: false } component && component.Spec.Has(held.Instance)

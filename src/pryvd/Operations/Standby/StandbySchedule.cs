@@ -1,6 +1,7 @@
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
@@ -64,6 +65,10 @@ public static class StandbySchedule
         return state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is { } component
             && DataRollbacks.AwaitsCatchUp(state, component, assignment, standby);
     }
+
+    /// <summary>Whether the copy is of an earlier lineage or term, so that no failover is automatic before the next round.</summary>
+    public static bool IsAwaitedByFailover(ClusterState state, Assignment assignment, StandbyCopy? standby) =>
+        standby is { IsWhole: true } && !CopyPolicy.IsCurrent(assignment, standby) && Standbys.EachMs(state.Settings, assignment.Spec) > 0;
 
     /// <summary>Whether a new pre-update copy replaces the previous one. Until 0.6 the standby node may have to decide that.</summary>
     public static bool ReplacesKeptCopy(ClusterState state, Assignment assignment) =>

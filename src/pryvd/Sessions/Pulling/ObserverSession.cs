@@ -89,7 +89,6 @@ public sealed class ObserverSession : ClusterSession
                 throw SessionException.OfOldDisk(parts.Folder, store.Read().State);
             }
 
-            parts.CountStart();
             return new ObserverSession(parts, store, epoch);
         }
         catch

@@ -90,6 +90,8 @@ internal sealed partial class World
 
     public bool DataLost { get; set; }
 
+    public ImmutableHashSet<InstanceId> Unverified { get; set; } = [];
+
     public string? VersionFault { get; set; }
 
     /// <summary>Where <see cref="VersionFault"/> strikes.</summary>
@@ -168,6 +170,7 @@ internal sealed partial class World
         LongestLeaseMs)
     {
         RecordsNotes = true,
+        Unverified = Unverified,
     };
 
     public void Hear(AgentEvent happened)

@@ -3,6 +3,7 @@ using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Hosting;
 using Pryvd.Model;
+using Pryvd.Model.Copies;
 
 namespace Pryvd.Operations.Work;
 
@@ -42,6 +43,9 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
 
     /// <summary>Whether the other tree becomes the whole one though nothing has changed.</summary>
     public bool IsAsked { get; init; }
+
+    /// <summary>The instance's history, read before the round begins. The copy is stamped with its lineage and term.</summary>
+    public DataHistory History { get; init; } = DataHistory.None;
 
     /// <summary>From how many bytes on a file is large.</summary>
     public long Large { get; init; } = HotFiles.Large;
@@ -176,7 +180,8 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
 
     private WholeTree Note(WholeTree whole)
     {
-        folder.Note(whole);
-        return whole;
+        var stamped = whole with { Lineage = History.Lineage, Term = History.StandbyTerm };
+        folder.Note(stamped);
+        return stamped;
     }
 }

@@ -48,14 +48,15 @@ internal sealed class StandbyRounds(AgentParts parts)
             var kept = state.Running.Assignments.All.Where(held => held.Standby == parts.Self.Node).ToList();
             foreach (var held in kept)
             {
-                if (before?.Contains(held.Instance) == false)
+                // Until 0.6: from command set 5 on, the term of a copy shows that it is stale.
+                if (before?.Contains(held.Instance) == false && state.Cluster is not { ClusterVersion: >= CommandVersions.Fifth })
                 {
                     _since[held.Instance] = parts.Session.Time.NowMs;
                     Put(held.Instance, "");
                 }
-                else if (before is null)
+                else if (before?.Contains(held.Instance) != true)
                 {
-                    // Reports the copy that was made before this daemon started.
+                    // Reports the copy that was made before this daemon started, or before the instance was removed for a while.
                     Put(held.Instance, "");
                 }
             }
@@ -111,7 +112,8 @@ internal sealed class StandbyRounds(AgentParts parts)
     private DueRound? DueRoundOf(ClusterState state, Assignment held)
     {
         var copy = parts.Standbys.Find(held.Instance);
-        var isUrgent = parts.Standbys.IsAsked(held.Instance) || StandbySchedule.IsAwaitedByUpdate(state, held, copy);
+        var isUrgent = parts.Standbys.IsAsked(held.Instance) || StandbySchedule.IsAwaitedByUpdate(state, held, copy)
+            || StandbySchedule.IsAwaitedByFailover(state, held, copy);
         var interval = isUrgent ? Pace : TimeSpan.FromMilliseconds(Standbys.EachMs(state.Settings, held.Spec));
         if (interval == TimeSpan.Zero)
         {
@@ -181,7 +183,7 @@ internal sealed class StandbyRounds(AgentParts parts)
     private void Put(InstanceId instance, string problem)
     {
         var whole = new StandbyFolder(Paths.Standby(instance)).Whole is { } noted && noted.MomentMs >= _since.GetValueOrDefault(instance) ? noted : null;
-        parts.Standbys.Put(instance, new StandbyCopy(whole?.MomentMs ?? 0, whole?.HeldMs ?? 0, problem) { Kept = whole?.Kept is { } kept ? new KeptCopy(kept.Version, kept.MomentMs) : null });
+        parts.Standbys.Put(instance, new StandbyCopy(whole?.MomentMs ?? 0, whole?.HeldMs ?? 0, problem) { Lineage = whole?.Lineage ?? 0, Term = whole?.Term ?? 0, Kept = whole?.Kept is { } kept ? new KeptCopy(kept.Version, kept.MomentMs) : null });
     }
 
     private async Task RoundAsync(ClusterState state, Assignment held, CancellationToken cancel)
@@ -198,7 +200,10 @@ internal sealed class StandbyRounds(AgentParts parts)
             folder.KeepNothing();
         }
 
-        var source = new HomeSource(parts.Session, home, what => new StreamOpening { What = what.StartsWith(StandbyStream.Prefix, StringComparison.Ordinal) ? what : StandbyStream.Prefix + what, Replica = $"{held.Instance}" });
+        // A round that starts after a stop has all writes up to that stop, even if this node's clock is slightly behind.
+        var stoppedAtMs = StandbySchedule.StoppedAtMs(state, held);
+        long NowMs() => Math.Max(parts.Session.Time.NowMs, stoppedAtMs ?? 0);
+        var source = new HomeSource(parts.Session, home, what => new StreamOpening { What = what.StartsWith(StandbyStream.Prefix, StringComparison.Ordinal) ? what : StandbyStream.Prefix + what, Replica = $"{held.Instance}", TimeMs = NowMs() });
         using var progress = new CopyProgress($"{folder.Path}/log", TimeProvider.System);
         if (!Directory.Exists(folder.Path))
         {
@@ -207,13 +212,10 @@ internal sealed class StandbyRounds(AgentParts parts)
         }
 
         var isAsked = parts.Standbys.IsAsked(held.Instance);
-
-        // A round that starts after a stop has all writes up to that stop, even if this node's clock is slightly behind.
-        var stoppedAtMs = StandbySchedule.StoppedAtMs(state, held);
-        long NowMs() => Math.Max(parts.Session.Time.NowMs, stoppedAtMs ?? 0);
         await new StandbyRound(parts.Driver, folder, source, progress, NowMs, StandbySchedule.MaxHold(state, isRunning: stoppedAtMs is null))
         {
             IsAsked = isAsked,
+            History = held.History,
             Say = said => parts.Session.Parts.Logger.LogInformation("{Instance}: {Said}", held.Instance, said),
         }.RunAsync(cancel).ConfigureAwait(false);
         if (isAsked)

@@ -3,6 +3,7 @@ using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
@@ -45,7 +46,7 @@ internal static class StandbyStream
     }
 
     /// <summary>A copy is whole only after this disk has noted a later time. So a standby is newer than a disk if its moment is.</summary>
-    private static void NoteUse(StreamAsk ask) => ask.Parts.Session.Parts.UseHomes(ask.Parts.Session.Time.NowMs, UsedEachMs);
+    private static void NoteUse(StreamAsk ask) => ask.Parts.Session.Parts.UseHomes(Math.Max(ask.Parts.Session.Time.NowMs, ask.Opening.TimeMs), UsedEachMs);
 
     private static async Task<(int ExitCode, string LastWords)> ReleaseAsync(StreamAsk ask, HeldInstance held)
     {
@@ -60,6 +61,11 @@ internal static class StandbyStream
         if (!InstanceId.TryParse(ask.Opening.Replica, out var instance) || ask.State.Running.Assignments.Find(instance) is not { } held || held.Node != self.Node || held.Standby != ask.Caller)
         {
             throw Errors.Conflict($"Node {ask.Caller} keeps no standby of a home on node {self.Name}.");
+        }
+
+        if (!CopyPolicy.MayOverwriteStandby(held, ask.Caller, ask.Parts.Session.Parts.Trust.IsVerified))
+        {
+            throw Errors.Conflict($"Node {self.Name} has not yet verified with a leader that its disk is not an older copy.");
         }
 
         var home = self.Paths.Home(instance);

@@ -1,0 +1,31 @@
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
+using Pryvd.Model.Notices;
+using Pryvd.Sessions;
+
+namespace Pryvd.Api;
+
+/// <summary>Names the instances that wait because no leader has verified this node's disk, and the command that starts them.</summary>
+internal static class DiskTrustAlerts
+{
+    public static IEnumerable<Notice> Of(DiskTrust trust, ClusterState state, NodeId self, bool hasQuorum)
+    {
+        if (hasQuorum && !trust.IsGraceOver)
+        {
+            return [];
+        }
+
+        // An instance with a lease cannot start without a leader anyway.
+        var waiting = trust.Waiting(state, self);
+        return state.Running.Assignments.On(self)
+            .Where(held => held is { Wanted: true, IsLeased: false } && waiting.Contains(held.Instance))
+            .Where(held => CopyPolicy.MayHaveNewerCopy(state, held))
+            .Select(held => new Notice(
+                AlertCode.DiskUnverified,
+                $"instance/{held.Instance}",
+                $"{held.Instance} is not started on this node until a leader confirms that this disk is not an older copy, because "
+                + "a standby or a backup could be newer. If it does not run and this machine was not restored from an image, "
+                + $"'pryvd component adopt {held.Instance} --from {LostHome.Homes}{held.Instance}' here starts it."));
+    }
+}

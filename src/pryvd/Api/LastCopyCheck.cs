@@ -1,0 +1,70 @@
+using Pryvd.Model;
+using Pryvd.Model.Copies;
+using Pryvd.Rpc;
+using Pryvd.Sessions;
+
+namespace Pryvd.Api;
+
+/// <summary>Refuses to drain or decommission a node that has the only or newest copy of an instance's data.</summary>
+internal static class LastCopyCheck
+{
+    /// <summary>A drain removes no data, so it is refused only for copies that an instance needs in order to recover.</summary>
+    /// <exception cref="Grpc.Core.RpcException">The node has such a copy.</exception>
+    public static void RequireDrainable(ClusterState state, string name)
+    {
+        if (state.Nodes.Find(name) is { IsGone: false } node)
+        {
+            Require(state, node, CopyPolicy.LastCopiesOn(state, node.Id).Where(copy => copy.IsNeededNow));
+        }
+    }
+
+    /// <summary>Reads the catalogues of all nodes if the node could have the last copy of an instance that lives elsewhere.</summary>
+    /// <exception cref="Grpc.Core.RpcException">The node has such a copy.</exception>
+    public static async Task RequireRemovableAsync(ClusterSession session, string name, CancellationToken cancel)
+    {
+        var state = session.Store.Read().State;
+        if (state.Nodes.Find(name) is not { IsGone: false, IsSilent: false } node)
+        {
+            return;
+        }
+
+        var needsCatalog = state.Running.Assignments.All
+            .Any(held => held.Spec.KeepsData && (held.Standby == node.Id || CopyPolicy.IsHomeUnavailable(state, held)));
+        RequireRemovable(state, name, needsCatalog ? await ClusterCopies.ListAsync(session, "", measure: false, cancel) : null);
+    }
+
+    /// <exception cref="Grpc.Core.RpcException">The node has such a copy.</exception>
+    public static void RequireRemovable(ClusterState state, string name, CopyList? catalog = null)
+    {
+        if (state.Nodes.Find(name) is not { IsGone: false } node)
+        {
+            return;
+        }
+
+        // A node that failed seconds ago still counts as ready in the state.
+        var silent = catalog?.Unlisted.Where(other => other.Reason == UnlistedReason.NoAnswer && other.Node != node.Id) ?? [];
+        foreach (var other in silent.Select(other => state.Nodes.Find(other.Node)).OfType<Node>().ToList())
+        {
+            state = state with { Nodes = state.Nodes.Put(other with { State = NodeState.Unreachable }) };
+        }
+
+        Require(state, node, CopyPolicy.LastCopiesOn(state, node.Id, catalog?.Copies ?? []));
+    }
+
+    private static void Require(ClusterState state, Node node, IEnumerable<LastCopy> copies)
+    {
+        var refused = copies.Where(copy => CopyPolicy.Refuses(state, node.Id, copy)).ToList();
+        if (refused is not [var first, ..])
+        {
+            return;
+        }
+
+        var advice = first.Kind switch
+        {
+            LastCopyKind.Standby => $"Bring the home back or run 'pryvd component failover {first.Instance}' first",
+            LastCopyKind.ScaledDown => $"Scale {first.Instance.Component} up again and move {first.Instance} to another node first",
+            _ => $"'pryvd component explain {first.Instance}' shows how to recover it first",
+        };
+        throw Errors.Conflict($"{LastCopy.Warning(node.Name, refused)} Nothing was changed. {advice}, or pass --accept-loss.");
+    }
+}

@@ -1,0 +1,80 @@
+using Google.Protobuf;
+using Grpc.Core;
+using Pryv.Internal.V1;
+using Pryv.V1;
+using Pryvd.Commands;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Rpc;
+using Pryvd.Sessions;
+using Actor = Pryvd.Model.Actor;
+
+namespace Pryvd.Membership;
+
+/// <summary>What a node tells the leader about its own data: that its disk is an older image, or that a home is replaced.</summary>
+internal static class DataReports
+{
+    private const string OldDiskMethod = "/pryv.internal.v1.Peer/RecordOldDisk";
+    private const string ReplacementMethod = "/pryv.internal.v1.Peer/RecordReplacement";
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>The leader's side.</summary>
+    public static void Register(LeaderCalls calls, NodeHost host)
+    {
+        calls.Register<RecordOldDisk, WriteReply>(OldDiskMethod, (command, actor, _) =>
+        {
+            var envelope = RequestIds.Envelope("", actor, "a standby is newer than its disk");
+            envelope.RecordOldDisk = command;
+            return ProposeAsync(host.RequireSession(), envelope, new NodeId(command.NodeId), actor);
+        });
+        calls.Register<Decision, WriteReply>(ReplacementMethod, (decision, actor, _) =>
+        {
+            var session = host.RequireSession();
+            var state = session.Store.Read().State;
+            var instance = InstanceId.Of(decision.Component, decision.Ordinal);
+            var held = state.Running.Assignments.Find(instance) ?? throw Errors.NotFound($"There is no instance {instance}.");
+            var envelope = RequestIds.Envelope("", actor, decision.Reason);
+            envelope.Decide = new Decide { Decisions = { DataHistories.Replacement(state, held, decision.Reason) } };
+            return ProposeAsync(session, envelope, held.Node, actor);
+        });
+    }
+
+    /// <exception cref="RpcException">No leader recorded it.</exception>
+    public static Task RecordOldDiskAsync(LeaderCalls leader, ClusterSession session, RecordOldDisk command, CancellationToken cancel) =>
+        CallAsync(leader, session, OldDiskMethod, command, cancel);
+
+    /// <summary>Starts a new lineage. Called before the data is replaced, so that no failover can undo the replacement.</summary>
+    /// <exception cref="RpcException">No leader recorded it, and a standby could bring the replaced data back.</exception>
+    public static async Task RecordReplacementAsync(
+        LeaderCalls leader, ClusterSession session, Assignment held, string reason, CancellationToken cancel)
+    {
+        var state = session.Store.Read().State;
+        var hasLeader = session.Leads || (session.Leader is not null && session.LeaderSilence < StartCheck.Pace);
+        if (DataHistories.AreKnown(state) && (hasLeader || held.Standby is not null))
+        {
+            await CallAsync(leader, session, ReplacementMethod, DataHistories.Replacement(state, held, reason), cancel);
+        }
+    }
+
+    /// <summary>Returns when the command is applied on this node.</summary>
+    private static async Task CallAsync(
+        LeaderCalls leader, ClusterSession session, string method, IMessage request, CancellationToken cancel)
+    {
+        var actor = new Actor(session.NodeName, -1, 0);
+        var reply = await leader.CallAsync<WriteReply>(method, request, actor, DateTime.UtcNow + Timeout, cancel);
+        await session.Store.WaitAppliedAsync(new Pryv.Consensus.LogIndex(reply.Index), cancel);
+    }
+
+    private static async Task<WriteReply> ProposeAsync(ClusterSession session, CommandEnvelope envelope, NodeId owner, Actor actor)
+    {
+        if (session.Store.Read().State.Nodes.Find(owner)?.Name != actor.Node)
+        {
+            throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {actor.Node} may report only on its own data."));
+        }
+
+        var reply = await LeaderCalls.ProposeAsync(session, envelope);
+        return reply.Refused is [var refusal, ..]
+            ? throw Errors.Conflict($"The instance changed in the meantime ({refusal.Reason}). Run the command again.")
+            : new WriteReply { Index = reply.Index };
+    }
+}

@@ -1,0 +1,224 @@
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Pryv.Consensus;
+using Pryv.Internal.V1;
+using Pryvd.Commands;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
+using Pryvd.Peers;
+using Pryvd.Sessions;
+
+namespace Pryvd.Membership;
+
+/// <summary>
+/// Finds out whether this node's disk is an older image, however late the other nodes become reachable.
+/// <see cref="StartCheck"/> asks only once, and a node must be able to start and vote without an answer.
+/// </summary>
+internal sealed class DiskVerification(NodeHost host, ClusterSession session, LeaderCalls leaderCalls)
+{
+    /// <summary>How long instances without any other copy wait. The disk may predate their move to another node.</summary>
+    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>Machines that were all restored from images of about the same time can differ by one counted hour.</summary>
+    private const long HoursTolerance = 1;
+
+    private readonly NodeId _self = new(session.NodeId);
+    private bool _isStartCounted;
+
+    private DiskTrust Trust => session.Parts.Trust;
+
+    private ClusterState State => session.Store.Read().State;
+
+    public async Task RunAsync()
+    {
+        using var grace = new Timer(_ => Trust.EndGrace(), null, Grace, Timeout.InfiniteTimeSpan);
+        var interval = MinInterval;
+        while (!session.Ended.IsCompleted)
+        {
+            var changed = Trust.Changed;
+            if (Trust.IsVerified)
+            {
+                await Task.WhenAny(changed, session.Ended);
+                continue;
+            }
+
+            var leaderMoved = session.LeaderMoved;
+            await TryAsync(leaderMoved);
+            await Task.WhenAny(leaderMoved, session.Ended, Task.Delay(interval));
+            interval = interval * 2 < MaxInterval ? interval * 2 : MaxInterval;
+        }
+    }
+
+    /// <summary>An attempt that began under another leader is abandoned, so that dead nodes do not delay the next one.</summary>
+    private async Task TryAsync(Task leaderMoved)
+    {
+        using var abandon = new CancellationTokenSource();
+        var attempt = CheckAsync(abandon.Token);
+        await Task.WhenAny(attempt, leaderMoved, session.Ended);
+        await abandon.CancelAsync();
+        try
+        {
+            await attempt;
+        }
+        catch (Exception failure) when (failure is OperationCanceledException or TimeoutException or RpcException or SessionException)
+        {
+            // A SessionException means that this machine is a clone. GivingWay stops those.
+            host.Logger.LogDebug("The disk could not be verified yet: {Reason}", failure.Message);
+        }
+    }
+
+    private async Task CheckAsync(CancellationToken cancel)
+    {
+        var leads = session.Leads;
+        var fromLeader = session.Leader is { } leader ? await AskAsync(leader.Node, leader.Address, cancel) : null;
+        if (!leads && await RejoinIfLogIsOldAsync([fromLeader], cancel))
+        {
+            return;
+        }
+
+        // Until 0.6: a leader of 0.4 says neither that it leads nor how far its log is.
+        var isLed = leads || fromLeader is { Leads: true } or { HasCommit: false };
+        if (isLed)
+        {
+            var commit = new LogIndex(Math.Max(session.Commit.Value, fromLeader?.Commit ?? 0));
+            await CatchUpAsync(commit, cancel);
+        }
+
+        var peers = PeersToAsk(State, withMembers: !isLed);
+        var answers = await Task.WhenAll(peers.Select(peer => AskAsync(peer.Key, peer.Value, cancel)));
+        cancel.ThrowIfCancellationRequested();
+        if (!leads && await RejoinIfLogIsOldAsync(answers, cancel))
+        {
+            return;
+        }
+
+        await JudgeHomesAsync(StandbyMoments(answers), isLed, cancel);
+    }
+
+    private async Task CatchUpAsync(LogIndex commit, CancellationToken cancel)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        timeout.CancelAfter(CatchUpTimeout);
+        await session.Store.WaitAppliedAsync(commit, timeout.Token);
+    }
+
+    private async Task JudgeHomesAsync(Dictionary<InstanceId, long> standbys, bool isLed, CancellationToken cancel)
+    {
+        var state = State;
+        var homesMs = HomesTime.Read(host.Folder);
+        var isOld = homesMs is { } usedMs && standbys.Any(copy => CopyPolicy.ProvesOldDisk(state, _self, copy.Key, usedMs, copy.Value));
+        if (!isLed)
+        {
+            if (homesMs is not null && !isOld)
+            {
+                ReleaseConfirmed(state, standbys);
+            }
+
+            return;
+        }
+
+        if (isOld && DataHistories.AreKnown(state))
+        {
+            host.Logger.LogWarning("A standby is newer than its home on this node, so this disk is an older copy");
+            var command = new RecordOldDisk { NodeId = _self.Value, DiskMs = Math.Max(1, homesMs!.Value) };
+            command.Standbys.Add(standbys.ToDictionary(copy => $"{copy.Key}", copy => copy.Value));
+            await DataReports.RecordOldDiskAsync(leaderCalls, session, command, cancel);
+        }
+
+        // Counting earlier would let an old image catch up with the cluster's count by restarting.
+        if (!_isStartCounted)
+        {
+            _isStartCounted = true;
+            session.Parts.CountStart();
+        }
+
+        Trust.Verify();
+    }
+
+    /// <summary>Without a leader, an instance may start once the node with its standby has nothing newer.</summary>
+    private void ReleaseConfirmed(ClusterState state, Dictionary<InstanceId, long> standbys)
+    {
+        foreach (var held in state.Running.Assignments.On(_self))
+        {
+            if (held.History.FormerStandby is null && standbys.ContainsKey(held.Instance))
+            {
+                Trust.Release(held.Instance);
+            }
+        }
+    }
+
+    /// <exception cref="SessionException">This machine is a clone, and must not take the place of the original.</exception>
+    private async Task<bool> RejoinIfLogIsOldAsync(IEnumerable<StartAnswer?> answers, CancellationToken cancel)
+    {
+        if (answers.OfType<StartAnswer>().FirstOrDefault(ProvesOldLog) is not { } proof)
+        {
+            return false;
+        }
+
+        await StartCheck.RequireAloneAsync(session.Parts, session.Epoch, proof.Addresses, cancel);
+        cancel.ThrowIfCancellationRequested();
+
+        // This ends the session, so it must not be awaited by one of the session's duties.
+        var problem = SessionException.OfOldDisk(host.Folder, State);
+        _ = Task.Run(() => host.RejoinWithOldDiskAsync(session, problem), CancellationToken.None);
+        await session.Ended;
+        return true;
+    }
+
+    private bool ProvesOldLog(StartAnswer answer)
+    {
+        var (starts, hours) = session.Parts.Counted;
+        var isCountBehind = answer.Starts > starts || answer.Hours > hours + HoursTolerance;
+        if (session is MemberSession member)
+        {
+            return isCountBehind || answer.Acknowledged > member.Runner.Status.Last.Index.Value;
+        }
+
+        return isCountBehind && starts > 0;
+    }
+
+    /// <summary>Addresses by node id: the nodes with standbys of this node's homes, and on request all members.</summary>
+    private Dictionary<string, string> PeersToAsk(ClusterState state, bool withMembers)
+    {
+        var keepers = state.Running.Assignments.On(_self).SelectMany(held => new[] { held.Standby, held.History.FormerStandby })
+            .Concat(state.Running.LeftHomes.Values.Where(left => left.Node == _self).Select(left => left.Standby))
+            .OfType<NodeId>()
+            .Select(keeper => state.Nodes.Find(keeper))
+            .Where(node => node is { IsGone: false } && (withMembers || !node.IsSilent))
+            .Select(node => (Node: node!.Id.Value, node.Address));
+        var members = session.Configuration.All.Where(_ => withMembers).Select(member => (member.Node, member.Address));
+        return keepers.Concat(members)
+            .Where(peer => peer.Node != session.NodeId && peer.Address.Length > 0)
+            .DistinctBy(peer => peer.Node)
+            .ToDictionary(peer => peer.Node, peer => peer.Address);
+    }
+
+    private static Dictionary<InstanceId, long> StandbyMoments(IEnumerable<StartAnswer?> answers)
+    {
+        var moments = new Dictionary<InstanceId, long>();
+        foreach (var (name, momentMs) in answers.OfType<StartAnswer>().SelectMany(answer => answer.Standbys))
+        {
+            if (InstanceId.TryParse(name, out var instance))
+            {
+                moments[instance] = Math.Max(momentMs, moments.GetValueOrDefault(instance));
+            }
+        }
+
+        return moments;
+    }
+
+    private async Task<StartAnswer?> AskAsync(string node, string address, CancellationToken cancel)
+    {
+        var own = (session as MemberSession)?.LogIdentity ?? NewData.IdentityOf(session.ClusterId, MemberId.None, session.Epoch);
+        var question = PeerProtocol.StartOf(own, session.Parts.Run, host.Address);
+        question.Start.WithStandbys = true;
+        var answer = await StartCheck.AskAsync(session.Channels, question, node, address, cancel, AnswerTimeout);
+        return answer?.Start;
+    }
+}

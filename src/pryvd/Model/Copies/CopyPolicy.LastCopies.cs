@@ -1,0 +1,121 @@
+using Pryvd.Model.Components;
+
+namespace Pryvd.Model.Copies;
+
+public enum LastCopyKind
+{
+    /// <summary>The standby of an instance whose home is unavailable.</summary>
+    Standby,
+
+    /// <summary>A follower whose primary and other followers are unavailable.</summary>
+    Replica,
+
+    /// <summary>A copy that an earlier operation left behind, of an instance whose home is unavailable.</summary>
+    Retired,
+
+    /// <summary>The data of an instance that was scaled away.</summary>
+    ScaledDown,
+
+    /// <summary>The data of a deleted component, which a rollback would bring back.</summary>
+    Deleted,
+}
+
+/// <summary>The only or newest available copy of an instance's data, other than the home of an assigned instance.</summary>
+public sealed record LastCopy(InstanceId Instance, LastCopyKind Kind)
+{
+    private const int MaxNamed = 10;
+
+    /// <summary>Whether the instance is down and needs this copy to recover.</summary>
+    public bool IsNeededNow => Kind is LastCopyKind.Standby or LastCopyKind.Replica or LastCopyKind.Retired;
+
+    private string Description => Kind switch
+    {
+        LastCopyKind.Standby => "its standby; the home is unavailable",
+        LastCopyKind.Replica => "its last available replica",
+        LastCopyKind.Retired => "an earlier home; the current one is unavailable",
+        LastCopyKind.ScaledDown => "scaled down",
+        _ => "deleted, but not purged",
+    };
+
+    public static string Warning(string node, IReadOnlyList<LastCopy> copies)
+    {
+        var named = string.Join(", ", copies.Take(MaxNamed).Select(copy => $"{copy.Instance} ({copy.Description})"));
+        var more = copies.Count > MaxNamed ? $" and {copies.Count - MaxNamed} more" : "";
+        return $"Node {node} has the only or newest copy of {named}{more}.";
+    }
+}
+
+/// <summary>Which data would be lost with a node.</summary>
+public static partial class CopyPolicy
+{
+    /// <summary>The last copies on a node that the cluster's state knows about.</summary>
+    public static IReadOnlyList<LastCopy> LastCopiesOn(ClusterState state, NodeId node)
+    {
+        var assigned = state.Running.Assignments.All.Select(held => LastCopyOn(state, node, held));
+        var removed = state.Running.LeftHomes.Values.Select(left => LastCopyOn(state, node, left));
+        return [.. assigned.Concat(removed).OfType<LastCopy>()];
+    }
+
+    /// <summary>The same, with the folders that earlier operations left behind.</summary>
+    /// <param name="catalog">The copies on all nodes that answered.</param>
+    public static IReadOnlyList<LastCopy> LastCopiesOn(ClusterState state, NodeId node, IReadOnlyList<DataCopy> catalog)
+    {
+        var retired = catalog
+            .Where(copy => copy.Node == node && copy.Role is CopyRole.Retired or CopyRole.Standby && IsGood(copy))
+            .Where(copy => AssignmentOfCopy(state, copy) is { } held && IsHomeUnavailable(state, held))
+            .Where(copy => !catalog.Any(other => IsNewerElsewhere(state, other, copy)))
+            .Select(copy => new LastCopy(copy.Instance!.Value, LastCopyKind.Retired));
+        return [.. LastCopiesOn(state, node).Concat(retired).DistinctBy(copy => copy.Instance)];
+    }
+
+    /// <summary>
+    /// Whether removing the node needs an explicit flag. A silent node cannot hand its data over, and a deleted component was
+    /// given up by a person, so these only cause a warning.
+    /// </summary>
+    public static bool Refuses(ClusterState state, NodeId node, LastCopy copy) =>
+        IsAnswering(state, node) && copy.Kind != LastCopyKind.Deleted;
+
+    private static bool IsNewerElsewhere(ClusterState state, DataCopy other, DataCopy copy)
+    {
+        var isLostHome = other.Role == CopyRole.Home && AssignmentOfCopy(state, other) is { } held && HasLostHome(state, held);
+        return other.Node != copy.Node && other.Instance?.First == copy.Instance?.First
+            && IsGood(other) && !isLostHome && other.TimeMs >= copy.TimeMs;
+    }
+
+    private static LastCopy? LastCopyOn(ClusterState state, NodeId node, Assignment held)
+    {
+        if (held.Standby == node || held.History.FormerStandby == node)
+        {
+            var hasOtherStandby = held.Standby == node && IsAnswering(state, held.History.FormerStandby);
+            return IsHomeUnavailable(state, held) && !hasOtherStandby ? new LastCopy(held.Instance, LastCopyKind.Standby) : null;
+        }
+
+        if (held.Node != node || held is not { Role: InstanceRole.Follower, HomeMade: true } || HasLostHome(state, held))
+        {
+            return null;
+        }
+
+        var hasOtherReplica = state.Running.Assignments.CopiesOf(held.Instance)
+            .Where(other => other.Instance != held.Instance && other.HomeMade && !IsHomeUnavailable(state, other))
+            .Any(other => other.Role != InstanceRole.Follower || other.InSync || !held.InSync);
+        return hasOtherReplica ? null : new LastCopy(held.Instance, LastCopyKind.Replica);
+    }
+
+    private static LastCopy? LastCopyOn(ClusterState state, NodeId node, LeftHome left)
+    {
+        var isHomeUsable = IsAnswering(state, left.Node) && left.From == 0;
+        if (left.Node != node && (left.Standby != node || isHomeUsable))
+        {
+            return null;
+        }
+
+        var component = state.Running.Components.GetValueOrDefault(left.Instance.Component);
+        var isFollower = !left.WasPrimary && (left.Instance != left.Instance.First || HasLeftReplica(state, left));
+        if (isFollower || component is { Spec.OnEachNode: true } || state.Running.Assignments.CopiesOf(left.Instance).Any())
+        {
+            return null;
+        }
+
+        return new LastCopy(left.Instance, component is { Deleting: false } ? LastCopyKind.ScaledDown : LastCopyKind.Deleted);
+    }
+}

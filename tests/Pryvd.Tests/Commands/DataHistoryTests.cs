@@ -1,0 +1,276 @@
+using Grpc.Core;
+using Pryv.Internal.V1;
+using Pryvd.Api;
+using Pryvd.Commands;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
+using Pryvd.Model.Jobs;
+using Pryvd.Model.Rows;
+using Pryvd.Operations;
+using JobWork = Pryvd.Model.Jobs.JobWork;
+
+namespace Pryvd.Tests.Commands;
+
+/// <summary>The cluster remembers the lineage and the copies of an instance's data, and jobs decide by that record.</summary>
+public sealed class DataHistoryTests
+{
+    private const long LaterMs = Make.StartMs + 60_000;
+    private static readonly InstanceId Db = new("db", 0);
+    private static readonly ComponentSpec Spec = MakeRunning.Spec("db") with { Home = HomePolicy.Standby };
+
+    private readonly MemoryRecords _records = MakeRunning.Cluster(4).Raised();
+
+    /// <summary>The home is on n1 and the standby on n2.</summary>
+    public DataHistoryTests()
+    {
+        Apply(MakeRunning.Put(Spec));
+        Decide("place", "n1");
+        Apply(MakeRunning.Status("id1", Held, "healthy", homeMade: true));
+        Decide("standby", "n2");
+    }
+
+    private ClusterState State => _records.State;
+
+    private Assignment Held => State.Running.Assignments.Find(Db)!;
+
+    private StandbyCopy CurrentCopy => new(State.TimeMs, 0, "") { Lineage = Held.History.Lineage, Term = Held.History.StandbyTerm };
+
+    [Fact]
+    public void A_standby_from_before_a_replacement_takes_over_only_when_a_person_asks()
+    {
+        var before = CurrentCopy;
+        Decide(JobDecision.Replace);
+        Kill("n1");
+
+        Assert.Empty(Failovers.Due(State, _ => TimeSpan.FromHours(1), _ => before, State.TimeMs));
+        Assert.Single(Failovers.Due(State, _ => TimeSpan.FromHours(1), _ => CurrentCopy, State.TimeMs));
+        Assert.Equal(JobState.Failed, JobRules.Start(Failovers.Of(Held), Input(before)).Job.State);
+        Assert.Equal(JobState.Running, JobRules.Start(FailoverJob.Of(Db, machineOff: true), Input(before)).Job.State);
+    }
+
+    [Theory]
+    [InlineData("replaced")]
+    [InlineData("scaled down")]
+    [InlineData("keeper dead")]
+    public void A_failover_that_must_not_finish_is_taken_back(string change)
+    {
+        Kill("n1");
+        var copy = CurrentCopy;
+        var job = JobRules.Start(Failovers.Of(Held), Input(copy)).Job;
+        Assert.Equal(("take", JobState.Running), (job.Step, job.State));
+        switch (change)
+        {
+            case "replaced":
+                Decide(JobDecision.Replace);
+                break;
+            case "scaled down":
+                Apply(MakeRunning.Put(Spec with { Count = 0 }));
+                break;
+            default:
+                Kill("n2");
+                break;
+        }
+
+        Assert.NotEqual(JobState.Running, JobRules.Next(job, Input(copy))!.Job.State);
+    }
+
+    [Fact]
+    public void A_restore_starts_a_new_lineage_before_the_instance_starts()
+    {
+        var work = new JobWork { Id = "w", Node = Held.Node, Action = JobWork.Put };
+        var job = RestoreJob.Of([Db], "0123456789abcdef", isTest: false) with { Step = "put", Work = work };
+        var change = JobRules.Next(job, Input(null) with { ResultOf = _ => new WorkResult("w", WorkState.Done, "") })!;
+        Assert.Contains(change.Instances, decision => decision.Action == JobDecision.Replace);
+    }
+
+    [Fact]
+    public void A_copy_from_an_earlier_term_of_the_same_node_is_stale()
+    {
+        var first = CurrentCopy;
+        HandOver("n3");
+        HandOver("n2");
+        Assert.Equal(StandbyVerdict.Incomplete, CopyPolicy.MayStartFromStandby(State, Held, first, State.TimeMs));
+        Assert.Equal(StandbyVerdict.Allowed, CopyPolicy.MayStartFromStandby(State, Held, CurrentCopy, State.TimeMs));
+    }
+
+    [Fact]
+    public void A_drain_waits_until_the_successor_has_a_complete_standby()
+    {
+        var job = JobRules.Start(DrainJob.Of(State.Nodes.Find("n2")!), Input(null)).Job;
+        Drain("n2");
+        Decide("standby", "n3");
+        job = JobRules.Next(job, Input(null))!.Job;
+        Assert.Equal(JobState.Running, job.State);
+
+        Decide(DecideCommand.StandbyReadyAction, "n3");
+        Assert.Equal(JobState.Done, JobRules.Next(job, Input(null))!.Job.State);
+    }
+
+    [Fact]
+    public void An_unfinished_handover_is_undone_and_the_instance_fails_over_to_the_drained_node()
+    {
+        var copy = CurrentCopy;
+        Drain("n2");
+        Decide("standby", "n3");
+        Decide("standby", "n4");
+        Kill("n1");
+        Decide("standby", "n2");
+        Assert.Equal(StandbyVerdict.Allowed, CopyPolicy.MayStartFromStandby(State, Held, copy, State.TimeMs));
+
+        Decide("stop");
+        Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.Of(new JobChange(Failovers.Of(Held), []))));
+        var job = State.Jobs.Values.Single();
+        var move = Make.Envelope(envelope => envelope.PutJob = JobRecords.Of(new JobChange(job, [])));
+        move.PutJob.Decisions.Add(MakeRunning.Decision(_records, JobDecision.Move, "db", 0, "n2"));
+        Apply(move);
+        Assert.Equal((new NodeId("id2"), null, DataHistory.None), (Held.Node, Held.Standby, Held.History));
+    }
+
+    [Fact]
+    public void The_node_with_the_last_copy_is_neither_drained_nor_decommissioned()
+    {
+        LastCopyCheck.RequireDrainable(State, "n2");
+        LastCopyCheck.RequireRemovable(State, "n2");
+
+        Kill("n1");
+        Assert.Equal([new LastCopy(Db, LastCopyKind.Standby)], CopyPolicy.LastCopiesOn(State, new NodeId("id2")));
+        Assert.Throws<RpcException>(() => LastCopyCheck.RequireDrainable(State, "n2"));
+        Assert.Throws<RpcException>(() => LastCopyCheck.RequireRemovable(State, "n2"));
+        LastCopyCheck.RequireRemovable(State, "n3");
+    }
+
+    [Fact]
+    public void A_home_that_has_just_stopped_answering_makes_its_standby_the_last_copy()
+    {
+        var catalog = new CopyList([], [new UnlistedNode(Held.Node, "n1", UnlistedReason.NoAnswer)]);
+        Assert.Throws<RpcException>(() => LastCopyCheck.RequireRemovable(State, "n2", catalog));
+    }
+
+    [Theory]
+    [InlineData(1_000, true)]
+    [InlineData(3_000, false)]
+    public void A_retired_home_is_a_last_copy_unless_another_node_has_a_newer_one(long standbyMs, bool isLast)
+    {
+        Kill("n1");
+        var retired = new DataCopy
+        {
+            Node = new NodeId("id3"), Folder = "db/0.moved-1", Role = CopyRole.Retired, Instance = Db,
+            TimeMs = 2_000, IsComplete = true, HasMarker = true,
+        };
+        var standby = retired with { Node = new NodeId("id2"), Folder = "db/0.standby", Role = CopyRole.Standby, TimeMs = standbyMs };
+        Assert.Equal(isLast, CopyPolicy.LastCopiesOn(State, retired.Node, [retired, standby]).Count == 1);
+    }
+
+    [Fact]
+    public void The_node_with_the_data_of_a_scaled_down_instance_is_not_decommissioned()
+    {
+        Remove();
+        LastCopyCheck.RequireDrainable(State, "n1");
+        Assert.Throws<RpcException>(() => LastCopyCheck.RequireRemovable(State, "n1"));
+        LastCopyCheck.RequireRemovable(State, "n2");
+
+        Kill("n1");
+        Assert.Throws<RpcException>(() => LastCopyCheck.RequireRemovable(State, "n2"));
+    }
+
+    [Theory]
+    [InlineData("n1")]
+    [InlineData("n3")]
+    public void A_removed_instance_returns_with_its_lineage_and_its_standby_and_never_starts_empty(string node)
+    {
+        Decide(JobDecision.Replace);
+        var copy = CurrentCopy;
+        Remove();
+        var left = State.Running.LeftHomes[Db];
+        Assert.Equal(left, LeftHomeRow.Read("db/0", System.Text.Encoding.UTF8.GetString(LeftHomeRow.Write(left))));
+
+        PlaceAgain(node);
+        Assert.Equal((true, new NodeId("id2")), (Held.HomeMade, Held.Standby));
+        Assert.True(CopyPolicy.IsCurrent(Held, copy));
+    }
+
+    [Theory]
+    [InlineData(Make.StartMs, true)]
+    [InlineData(LaterMs + 5_000, false)]
+    public void A_home_that_was_left_on_an_older_disk_is_outdated_if_its_standby_may_be_newer(long diskMs, bool isOutdated)
+    {
+        Apply(Make.Envelope(envelope => envelope.PassTime = new PassTime()).At(LaterMs));
+        Remove();
+        RecordOldDisk(diskMs);
+        PlaceAgain("n1");
+        Assert.Equal(!isOutdated, CopyPolicy.MayStartFromHome(Held, job: 0, generation: 1));
+    }
+
+    [Fact]
+    public void An_older_disk_does_not_bring_replaced_data_back()
+    {
+        Decide("standby");
+        Apply(MakeRunning.Decide(MakeRunning.Decision(_records, JobDecision.Replace, "db", 0)).At(LaterMs));
+        RecordOldDisk(LaterMs + 5_000);
+        Assert.Equal(0, Held.HomeFrom);
+
+        RecordOldDisk(Make.StartMs);
+        Assert.Equal(_records.Applied.Value, Held.HomeFrom);
+    }
+
+    [Fact]
+    public void An_older_disk_is_outdated_while_only_the_former_standby_has_a_copy()
+    {
+        Decide("standby", "n3");
+        RecordOldDisk(Make.StartMs);
+        Assert.Equal(_records.Applied.Value, Held.HomeFrom);
+    }
+
+    [Fact]
+    public void A_newer_standby_proves_an_older_disk_once()
+    {
+        Assert.False(CopyPolicy.ProvesOldDisk(State, Held.Node, Db, homesMs: LaterMs, standbyMs: LaterMs));
+        Assert.True(CopyPolicy.ProvesOldDisk(State, Held.Node, Db, homesMs: Make.StartMs, standbyMs: LaterMs));
+
+        Apply(Make.Envelope(envelope => envelope.PassTime = new PassTime()).At(LaterMs));
+        RecordOldDisk(Make.StartMs);
+        Assert.False(CopyPolicy.ProvesOldDisk(State, Held.Node, Db, homesMs: Make.StartMs, standbyMs: LaterMs));
+    }
+
+    private StepInput Input(StandbyCopy? copy) => new() { State = State, NowMs = State.TimeMs, StandbyOf = _ => copy };
+
+    private void Apply(CommandEnvelope command)
+    {
+        var reply = _records.Apply(command);
+        Assert.True(reply is { Code: "ok", Refused.Count: 0 }, reply.ToString());
+    }
+
+    private void Decide(string action, string node = "") => Apply(MakeRunning.Decide(MakeRunning.Decision(_records, action, "db", 0, node)));
+
+    private void HandOver(string node)
+    {
+        Decide("standby", node);
+        Decide(DecideCommand.StandbyReadyAction, node);
+    }
+
+    private void Drain(string node) =>
+        Apply(Make.Envelope(envelope => envelope.OperateNode = new OperateNode { Node = node, Action = NodeActions.Drain }));
+
+    private void Kill(string node)
+    {
+        Apply(Make.State(node, "ready", "unreachable"));
+        Apply(Make.State(node, "unreachable", "dead"));
+    }
+
+    private void Remove()
+    {
+        Apply(MakeRunning.Put(Spec with { Count = 0 }));
+        Decide("remove");
+    }
+
+    private void PlaceAgain(string node)
+    {
+        Apply(MakeRunning.Put(Spec));
+        Decide("place", node);
+    }
+
+    /// <summary>The present standby node, if there is one, reports that it has no complete copy.</summary>
+    private void RecordOldDisk(long diskMs) => Apply(Make.Envelope(envelope =>
+        envelope.RecordOldDisk = new RecordOldDisk { NodeId = "id1", DiskMs = diskMs, Standbys = { ["db/0"] = 0 } }));
+}
