@@ -1,5 +1,6 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 
 namespace Pryvd.Commands;
 
@@ -69,17 +70,8 @@ public static class DataRollbacks
     }
 
     /// <summary>Whether a node must keep its pre-update copy of an instance, whether or not it still has the standby.</summary>
-    public static bool NeedsCopyOn(ClusterState state, InstanceId instance, NodeId node, long nowMs)
-    {
-        var data = state.Running.Assignments.Find(instance)?.Rollback ?? state.Running.LeftHomes.GetValueOrDefault(instance)?.Rollback;
-        if (data?.Copy is not { } copy || copy.Node != node)
-        {
-            return false;
-        }
-
-        var isUpdating = state.Running.Components.GetValueOrDefault(instance.Component) is { Update.Stage: not UpdateStage.None };
-        return data.ReturnTo > 0 || isUpdating || nowMs - copy.MomentMs < LostHome.KeptMs;
-    }
+    public static bool NeedsCopyOn(ClusterState state, InstanceId instance, NodeId node, long nowMs) =>
+        CopyPolicy.NeedsPreUpdateCopy(state, instance, node, nowMs);
 
     /// <summary>Whether the version ran the same program as the spec. False if the history no longer has the version.</summary>
     public static bool RunsSame(ClusterState state, long version, ComponentSpec spec) =>

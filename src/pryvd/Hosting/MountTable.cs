@@ -15,6 +15,9 @@ internal sealed partial class MountTable
 
     private readonly string[] _points;
 
+    /// <summary>A scan asks about thousands of folders that have the same few parents.</summary>
+    private readonly Dictionary<string, Parent> _parents = new(StringComparer.Ordinal);
+
     /// <param name="lines">In the format of /proc/self/mountinfo.</param>
     public MountTable(IEnumerable<string> lines) => _points = [.. lines.Select(line => Unescape(line.Split(' ')[MountPointField]))];
 
@@ -34,10 +37,23 @@ internal sealed partial class MountTable
     public string? FindIn(string path)
     {
         var full = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
-        var linksLeft = MaxLinks;
-        var real = Path.Join(Resolve(Path.GetDirectoryName(full) ?? "/", ref linksLeft), Path.GetFileName(full));
-        var prefix = $"{real}/";
-        return Array.Find(_points, point => point == real || point.StartsWith(prefix, StringComparison.Ordinal));
+        var parent = ParentOf(full);
+        var real = Path.Join(parent.RealPath, Path.GetFileName(full));
+        return Array.Find(parent.Points, point => point == real || point.StartsWith($"{real}/", StringComparison.Ordinal));
+    }
+
+    private Parent ParentOf(string path)
+    {
+        var folder = Path.GetDirectoryName(path) ?? "/";
+        if (!_parents.TryGetValue(folder, out var parent))
+        {
+            var linksLeft = MaxLinks;
+            var real = Resolve(folder, ref linksLeft);
+            parent = new Parent(real, Array.FindAll(_points, point => point.StartsWith(real, StringComparison.Ordinal)));
+            _parents.Add(folder, parent);
+        }
+
+        return parent;
     }
 
     /// <summary>The table has paths without links, but the data folder may be reached through one.</summary>
@@ -70,4 +86,6 @@ internal sealed partial class MountTable
 
     [GeneratedRegex(@"\\([0-7]{3})")]
     private static partial Regex OctalEscape();
+
+    private sealed record Parent(string RealPath, string[] Points);
 }

@@ -56,12 +56,14 @@ internal sealed partial class CopyCatalog(AgentPaths paths, string clusterId, No
         };
     }
 
+    public static IEnumerable<string> ComponentFolders(AgentPaths paths) =>
+        Subfolders(paths.Homes).Where(folder => Path.GetFileName(folder) != "lost+found");
+
     /// <summary>Lists all copies on this node, without their sizes.</summary>
     /// <exception cref="IOException">The folder of all homes cannot be read.</exception>
     public IReadOnlyList<DataCopy> Scan()
     {
-        var folders = Subfolders(paths.Homes)
-            .Where(component => Path.GetFileName(component) != "lost+found")
+        var folders = ComponentFolders(paths)
             .SelectMany(Subfolders)
             .Select(folder => Path.GetRelativePath(paths.Homes, folder))
             .Order(StringComparer.Ordinal)

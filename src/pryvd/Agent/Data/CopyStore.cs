@@ -26,7 +26,7 @@ internal static class CopyStore
         {
             MountTable.RequireNoMount(from);
             Directory.Move(from, to);
-            File.Delete(from + RetentionRecord.Suffix);
+            File.Delete(RetentionRecord.PathOf(from));
         }
 
         DurableFile.Flush(Path.GetDirectoryName(to)!);
@@ -44,7 +44,7 @@ internal static class CopyStore
             var free = Enumerable.Range(1, int.MaxValue)
                 .Select(number => string.Create(CultureInfo.InvariantCulture, $"{prefix}{number}"))
                 .First(path => !Path.Exists(path));
-            File.Delete(free + RetentionRecord.Suffix);
+            File.Delete(RetentionRecord.PathOf(free));
             Rename(folder, free);
             return free;
         }
@@ -135,6 +135,18 @@ internal static class CopyStore
         }
 
         return RenameToFree(folder, folder + TrashSuffix);
+    }
+
+    /// <summary>Deletes the retention records of folders that an operator has removed by hand.</summary>
+    public static void DeleteStaleRecords(AgentPaths paths)
+    {
+        lock (RenameLock)
+        {
+            foreach (var file in CopyCatalog.ComponentFolders(paths).SelectMany(RetentionRecord.Stale))
+            {
+                File.Delete(file);
+            }
+        }
     }
 
     private static void WriteTerms(string folder, string finalPath, RetentionTerms terms)

@@ -12,14 +12,21 @@ namespace Pryvd.Agent.Data;
 /// <param name="Inode">Of the folder. The record does not apply to a later folder of the same name.</param>
 internal sealed partial record RetentionRecord(ulong Inode, RetentionTerms Terms)
 {
-    public const string Suffix = "~retention";
+    private const string Suffix = "~retention";
 
     private const int MaxBytes = 1_024;
+
+    /// <summary>The leading dot keeps the file out of shell patterns that match the folder.</summary>
+    public static string PathOf(string folder) => $"{Path.GetDirectoryName(folder)}/.{Path.GetFileName(folder)}{Suffix}";
+
+    /// <summary>The records in the folder of a component whose own folder no longer exists.</summary>
+    public static IEnumerable<string> Stale(string componentFolder) => Directory.GetFiles(componentFolder, $".*{Suffix}")
+        .Where(file => !Path.Exists(Path.Combine(componentFolder, Path.GetFileName(file)[1..^Suffix.Length])));
 
     /// <summary>Null if the folder has no valid record.</summary>
     public static RetentionTerms? Read(string folder, ulong inode)
     {
-        if (!File.Exists(folder + Suffix) || PlainFile.Read(folder + Suffix, MaxBytes) is not { } json)
+        if (!File.Exists(PathOf(folder)) || PlainFile.Read(PathOf(folder), MaxBytes) is not { } json)
         {
             return null;
         }
@@ -36,7 +43,7 @@ internal sealed partial record RetentionRecord(ulong Inode, RetentionTerms Terms
     }
 
     public void Write(string folder) => DurableFile.Write(
-        folder + Suffix,
+        PathOf(folder),
         JsonSerializer.SerializeToUtf8Bytes(this, RetentionFormat.Default.RetentionRecord),
         UnixFileMode.UserRead | UnixFileMode.UserWrite);
 

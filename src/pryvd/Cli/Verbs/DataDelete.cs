@@ -38,6 +38,11 @@ internal static class DataDelete
         if (isAsked)
         {
             var warning = isLastGood ? $" It may be the last good copy of {copy.Instance} on any node." : "";
+            if (copy.Reason == CopyCodes.Format(CopyReason.LeftBehind))
+            {
+                warning += " It may have writes that exist nowhere else.";
+            }
+
             await Question.Confirm(call, consent.Yes, $"This deletes {description} for good.{warning}");
         }
 

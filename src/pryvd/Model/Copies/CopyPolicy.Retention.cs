@@ -71,6 +71,18 @@ public static partial class CopyPolicy
     public static bool IsJobOver(ClusterState state, long job) =>
         !state.Jobs.IsEmpty && job <= state.Jobs.Keys.Last() && state.Jobs.GetValueOrDefault(job) is not { IsOpen: true };
 
+    /// <summary>Whether a node must keep its pre-update copy of an instance, whether or not it still has the standby.</summary>
+    public static bool NeedsPreUpdateCopy(ClusterState state, InstanceId instance, NodeId node, long nowMs)
+    {
+        var data = RollbackDataOf(state, instance);
+        if (data?.Copy is not { } copy || copy.Node != node)
+        {
+            return false;
+        }
+
+        return data.ReturnTo > 0 || IsUpdating(state, instance) || nowMs - copy.MomentMs < DefaultRetentionMs;
+    }
+
     /// <summary>Adds to a scanned record what only the cluster state knows.</summary>
     public static DataCopy Describe(DataCopy copy, ClusterState state, long nowMs)
     {
@@ -117,7 +129,13 @@ public static partial class CopyPolicy
     /// <param name="all">The copies on all nodes that answered.</param>
     public static bool IsLastGood(ClusterState state, DataCopy copy, IEnumerable<DataCopy> all)
     {
-        if (copy.Instance is not { } instance || !copy.IsComplete || copy.Role is CopyRole.Staging or CopyRole.Trash)
+        if (copy.Instance is not { } instance || !copy.IsComplete || copy.Role == CopyRole.Trash)
+        {
+            return false;
+        }
+
+        // The target of a move is the home even before its first start has renamed it.
+        if (copy.Role == CopyRole.Staging && HomeLocation(state, instance) != (copy.Node, copy.Job))
         {
             return false;
         }
@@ -179,8 +197,8 @@ public static partial class CopyPolicy
         {
             CopyRole.Home => !copy.IsComplete,
             CopyRole.Staging => !IsJobOver(state, copy.Job),
-            CopyRole.Standby => assignment?.Standby == copy.Node || (assignment?.Node == copy.Node && IsUpdating(state, instance)),
-            CopyRole.PreUpdate => IsUpdating(state, instance),
+            CopyRole.Standby => assignment?.Standby == copy.Node || IsAwaitedByUpdate(state, copy),
+            CopyRole.PreUpdate => IsAwaitedByUpdate(state, copy),
             _ => false,
         };
     }
@@ -318,7 +336,7 @@ public static partial class CopyPolicy
     {
         if (!MayBeNeeded(copy, context) && copy.ExpiresMs >= context.RunningSinceMs)
         {
-            return copy.ExpiresMs < context.NowMs ? Deletion(copy) : null;
+            return copy.ExpiresMs < context.NowMs && !MayRollBack(copy, context) ? Deletion(copy) : null;
         }
 
         var isShort = copy.ExpiresMs < context.NowMs + MinRemainingMs;
@@ -355,8 +373,22 @@ public static partial class CopyPolicy
     }
 
     /// <summary>Whether a running or recent update may still need the pre-update copy in the standby.</summary>
-    private static bool MayRollBack(DataCopy standby, RetentionContext context) => context.PreUpdate is { } preUpdate
-        && (IsUpdating(context.State, standby.Instance!.Value) || context.NowMs < preUpdate.ExpiresMs);
+    private static bool MayRollBack(DataCopy standby, RetentionContext context)
+    {
+        if (standby.Role != CopyRole.Standby || context.PreUpdate is not { } preUpdate)
+        {
+            return false;
+        }
+
+        return IsAwaitedByUpdate(context.State, preUpdate) || context.NowMs < preUpdate.ExpiresMs;
+    }
+
+    /// <summary>Whether an update or a data rollback is under way that may take the pre-update copy from this folder.</summary>
+    private static bool IsAwaitedByUpdate(ClusterState state, DataCopy copy) => IsUpdating(state, copy.Instance!.Value)
+        || (RollbackDataOf(state, copy.Instance.Value) is { ReturnTo: > 0 } data && data.Copy?.Node == copy.Node);
+
+    private static RollbackData? RollbackDataOf(ClusterState state, InstanceId instance) =>
+        state.Running.Assignments.Find(instance)?.Rollback ?? state.Running.LeftHomes.GetValueOrDefault(instance)?.Rollback;
 
     private static bool IsUpdating(ClusterState state, InstanceId instance) =>
         state.Running.Components.GetValueOrDefault(instance.Component) is { Update.Stage: not UpdateStage.None };

@@ -177,7 +177,7 @@ public static class MoveJob
         }
 
         var former = !held.Spec.KeepsData ? ""
-            : job[Keep] == "0" ? $"; what {job[From]} had is deleted there"
+            : job[Keep] == "0" && held.Wanted ? $"; what {job[From]} had is deleted there"
             : $"; what {job[From]} had is kept there for a while, in homes/{instance}.moved-{job.Id}";
         var status = input.State.Running.StatusOf(held);
         return !held.Wanted ? StepResult.Done($"{instance} is on {job[To]}, and does not run now, as before{former}")

@@ -127,6 +127,7 @@ internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, 
         }
 
         parts.LeftData.All = CopyRetention.LeftBehind(decisions.Count == 0 ? copies : _catalog.Scan());
+        CopyStore.DeleteStaleRecords(parts.Self.Paths);
         UserBackups.Tidy(parts.Self.Paths, State);
         DeleteOutputBefore(parts.Self.Paths.Logs, State.Jobs.Keys.FirstOrDefault());
     }
