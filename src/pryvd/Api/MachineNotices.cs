@@ -52,6 +52,11 @@ internal static class MachineNotices
         NodeWarningKind.HttpsCertificateExpiring => HttpsAlert(warning, nowMs),
         NodeWarningKind.StandbyOutdated => new Notice(AlertCode.StandbyOutdated, $"instance/{warning.Subject}", $"The standby of {warning.Subject} on {node} is older than it should be; 'pryvd component explain {warning.Subject}' shows why."),
         NodeWarningKind.DataLeftBehind => DataLeftBehindAlert(node, warning),
+        NodeWarningKind.MountBlocksCleanup => new Notice(
+            AlertCode.MountBlocksCleanup,
+            $"node/{node}",
+            $"{node} cannot clean up an old copy of data while a file system is mounted at {warning.Subject}. Unmount it, and "
+            + "remove it from /etc/fstab."),
         NodeWarningKind.MoreOmitted => new Notice(AlertCode.DataLeftBehind, $"node/{node}", $"{node} has {warning.Subject} more warnings about copies of data; 'pryvd data list' shows all copies."),
         _ => null,
     };

@@ -42,6 +42,9 @@ public enum NodeWarningKind
     /// <summary>The node may have the last writes of an instance that now runs elsewhere. The subject is the folder below <c>homes</c>.</summary>
     DataLeftBehind,
 
+    /// <summary>A mount prevents the cleanup of a copy. The subject is the mount point.</summary>
+    MountBlocksCleanup,
+
     /// <summary>The list was too long. The subject is the number of warnings that were left out.</summary>
     MoreOmitted,
 }

@@ -54,6 +54,24 @@ public sealed class DataCopyTests(ITestOutputHelper output) : ClusterTest(output
         Assert.Equal((source.Name, "no_answer"), (Text(unlisted, "node"), Text(unlisted, "reason")));
     }
 
+    [LabFact("rsync")]
+    public async Task A_running_instance_is_restored_from_its_standby_which_cannot_be_deleted()
+    {
+        await Nodes.FormThreeAsync();
+        await ApplyAsync("standby: 1s\n");
+        var home = await HomeNodeAsync();
+        await File.WriteAllTextAsync(DataFile(home), "copied");
+        bool HasFile(JsonElement copy) =>
+            File.Exists($"{Nodes.Nodes.Single(node => node.Name == Text(copy, "node")).DataDir}/{Text(copy, "folder")}/data");
+        await Until.Holds("the standby has the file", async () => (await ListAsync()).Count(HasFile) == 2);
+        await ApplyAsync("standby: 1h\n");
+        var id = Text((await ListAsync()).Single(copy => Text(copy, "role") == "standby"), "id")!;
+        File.Delete(DataFile(home));
+
+        (await Nodes[0].Cli("data", "delete", id, "--yes", "--accept-loss")).Refused(5);
+        await RestoreAsync(id, home, "copied");
+    }
+
     [LabFact("unshare", "nsenter", "mount")]
     public async Task The_last_good_copy_needs_consent_and_no_deletion_crosses_a_mount()
     {
@@ -71,7 +89,8 @@ public sealed class DataCopyTests(ITestOutputHelper output) : ClusterTest(output
         RunInMountNamespace(node, "mount", "--bind", share, point);
         (await node.Cli("data", "delete", id, "--yes", "--accept-loss")).Refused(5, point);
         Assert.Contains(point, (await node.Cli("component", "delete", "notes", "--purge", "--yes")).Ok().Error, StringComparison.Ordinal);
-        await Until.Holds("the node reports the mount", () => Task.FromResult(node.Log.Holds(point)));
+        await Until.Holds("the status names the mount", async () =>
+            (await node.CliJson("status")).Out.Contains("mount_blocks_cleanup", StringComparison.Ordinal));
 
         RunInMountNamespace(node, "umount", point);
         await Until.Holds("the home is purged", async () => (await ListAsync()).Count == 0);
@@ -88,7 +107,8 @@ public sealed class DataCopyTests(ITestOutputHelper output) : ClusterTest(output
 
     private static string DataFile(Node node) => $"{node.DataDir}/homes/notes/0/data";
 
-    private async Task ApplyAsync() => (await Nodes[0].CliWithInput(Notes, "component", "apply", "-", "--yes", "--timeout", "60s")).Ok();
+    private async Task ApplyAsync(string more = "") =>
+        (await Nodes[0].CliWithInput(Notes + more, "component", "apply", "-", "--yes", "--timeout", "60s")).Ok();
 
     private async Task RestoreAsync(string id, Node home, string expected)
     {

@@ -158,7 +158,7 @@ public sealed class UsageTests
         string[] showing =
         [
             "backup list", "check-config", "completion", "component diff", "component explain", "component export", "component history", "component list", "component plan", "component render",
-            "component show", "context list", "dev", "event list", "event watch", "guard", "job list", "job show", "job watch", "logs", "node list", "node plan", "node show", "node watch", "notify list",
+            "component show", "context list", "data list", "dev", "event list", "event watch", "guard", "job list", "job show", "job watch", "logs", "node list", "node plan", "node show", "node watch", "notify list",
             "raft digest", "raft peers", "route list", "route watch", "run", "snapshot inspect", "status", "token list", "top", "traffic", "ui", "user export", "user list", "user plan", "user show",
             "var export", "var get", "var history", "var list", "var resolve", "var watch", "version",
         ];

@@ -20,6 +20,11 @@ internal sealed class CopyRetention(CopyCatalog catalog)
             .Select(copy => new NodeWarning(NodeWarningKind.DataLeftBehind, copy.Folder, copy.ExpiresMs ?? 0)),
     ];
 
+    /// <summary>The mounts that prevent decisions from being applied.</summary>
+    public static IEnumerable<NodeWarning> BlockingMounts(IEnumerable<RetentionDecision> decisions) => decisions
+        .Where(decision => decision.Action == RetentionAction.Blocked)
+        .Select(decision => new NodeWarning(NodeWarningKind.MountBlocksCleanup, decision.Copy.MountPoint));
+
     public IReadOnlyList<RetentionDecision> Plan(IReadOnlyList<DataCopy> copies, ClusterState state, DateTimeOffset now) =>
         CopyPolicy.PlanRetention(copies, state, now.ToUnixTimeMilliseconds(), RunningSince.ToUnixTimeMilliseconds());
 

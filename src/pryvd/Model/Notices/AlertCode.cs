@@ -92,6 +92,8 @@ public sealed record AlertCode(string Name, NoticeKind Kind, string Meaning)
 
     public static readonly AlertCode DataLeftBehind = Register("data_left_behind", NoticeKind.Machine, "A node has data of an instance that now runs elsewhere or no longer exists.");
 
+    public static readonly AlertCode MountBlocksCleanup = Register("mount_blocks_cleanup", NoticeKind.Machine, "A file system is mounted in a copy of data that is due to be retired or deleted.");
+
     public static readonly AlertCode DiscoveryFailed = Register("discovery_failed", NoticeKind.Machine, "A discovery source cannot be read.");
 
     public static readonly AlertCode ReceiverUnreadable = Register("receiver_unreadable", NoticeKind.Message, "The setting of a notification receiver cannot be read.");

@@ -25,7 +25,7 @@ public static class StandbySchedule
     /// <summary>Whether a regular round may start. Rounds continue during the long steps of jobs, so the standby stays recent.</summary>
     public static bool MayCopy(ClusterState state, Assignment assignment) =>
         state.Nodes.Find(assignment.Node) is { IsGone: false, IsSilent: false }
-        && (JobRules.OpenJobOn(state, assignment.Instance) is not { } job || AllowsRounds(job));
+        && (JobRules.OpenJobOn(state, assignment.Instance) is not { } job || AllowsRounds(job, assignment));
 
     /// <summary>When the instance was recorded as stopped, in cluster time; null if it may be running.</summary>
     public static long? StoppedAtMs(ClusterState state, Assignment assignment) =>
@@ -98,7 +98,16 @@ public static class StandbySchedule
         .TakeWhile((round, position) => running + position < MaxParallelRounds * (round.IsUrgent ? 2 : 1));
 
     /// <summary>These steps neither change the home nor take the standby.</summary>
-    private static bool AllowsRounds(Job job) => job.Kind == BackupJob.Kind.Name || job.Step is "fetch" or "copy" or "start";
+    private static bool AllowsRounds(Job job, Assignment assignment)
+    {
+        // The restore may be reading the standby itself, which rounds would overwrite.
+        if (job.Step == "fetch" && RestoreJob.SourceOf(job) is { } source)
+        {
+            return source.Node != assignment.Standby;
+        }
+
+        return job.Kind == BackupJob.Kind.Name || job.Step is "fetch" or "copy" or "start";
+    }
 }
 
 /// <param name="MomentMs">The time of the present copy; 0 if there is none.</param>

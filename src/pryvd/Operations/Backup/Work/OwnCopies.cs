@@ -44,7 +44,7 @@ internal sealed class OwnCopies(AgentPaths paths, HookRunner hooks, IDriver driv
             var hook = ReadyHook.Of(HookNames.Backup, await hooks.PrepareAsync(held, HookNames.Backup, there, cancel).ConfigureAwait(false));
 
             // By the process that saves it, because nothing else shall wait here while much is deleted.
-            var deletion = new ReadyHook(HookNames.Backup, ["/bin/rm", "-rf", "--", folder], new Dictionary<string, string>(), "/", null, Longest, "", null);
+            var deletion = new ReadyHook(HookNames.Backup, ["/bin/rm", "-rf", "--one-file-system", "--", folder], new Dictionary<string, string>(), "/", null, Longest, "", null);
             return (folder, new SaveHooks($"{held.Instance}", paths.Data, hook) { After = deletion });
         }
         catch (IOException failure)

@@ -126,7 +126,8 @@ internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, 
             Log.LogInformation("{Message}", said);
         }
 
-        parts.LeftData.All = CopyRetention.LeftBehind(decisions.Count == 0 ? copies : _catalog.Scan());
+        var remaining = decisions.Count == 0 ? copies : _catalog.Scan();
+        parts.LeftData.All = [.. CopyRetention.BlockingMounts(decisions), .. CopyRetention.LeftBehind(remaining)];
         CopyStore.DeleteStaleRecords(parts.Self.Paths);
         UserBackups.Tidy(parts.Self.Paths, State);
         DeleteOutputBefore(parts.Self.Paths.Logs, State.Jobs.Keys.FirstOrDefault());

@@ -1,5 +1,6 @@
 using Pryv.Internal.V1;
 using Pryvd.Agent.Data;
+using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
 using Pryvd.Model.Components;
@@ -18,54 +19,72 @@ internal sealed class CopyFetch(AgentParts parts)
     private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>The streams that the node with the copy serves.</summary>
-    public static readonly IReadOnlyList<StreamKind> Streams =
+    public static readonly IReadOnlyList<StreamKind> Streams = StreamsOf(StreamPrefix, Offer);
+
+    /// <summary>The streams that <see cref="TransferAsync"/> needs on the other node.</summary>
+    /// <param name="offer">Checks the request and returns the folder to serve.</param>
+    public static IReadOnlyList<StreamKind> StreamsOf(string prefix, Func<StreamAsk, OfferedHome> offer) =>
     [
-        new(StreamPrefix + HomeCopy.Module, (ask, cancel) =>
-            Task.Run(() => Offer(ask).Data(Rsync.Find(ask.Parts.Self.Name), isLive: false), cancel)),
-        new(StreamPrefix + HomeCopy.Size, (ask, cancel) => Task.Run(() => Offer(ask).Size(), cancel)),
+        new(prefix + HomeCopy.Module, (ask, cancel) =>
+            Task.Run(() => offer(ask).Data(Rsync.Find(ask.Parts.Self.Name), isLive: false), cancel)),
+        new(prefix + HomeCopy.Size, (ask, cancel) => Task.Run(() => offer(ask).Size(), cancel)),
+        new(prefix + HomeCopy.Files, (ask, cancel) => Task.Run(() => offer(ask).Files(), cancel)),
+        new(prefix + ContentCheck.Stream, (ask, cancel) => Task.Run(() => offer(ask).Digests(GuardLauncher.OwnProgram), cancel)),
     ];
 
-    /// <param name="folder">Receives the data.</param>
     /// <returns>Where the data came from, for the message of the job.</returns>
     /// <exception cref="WorkException">The copy cannot be fetched.</exception>
-    public async Task<string> RunAsync(Job job, CopySource source, InstanceId instance, string folder, CancellationToken cancel)
+    public Task<string> RunAsync(Job job, CopySource source, InstanceId instance, CancellationToken cancel)
     {
-        await Task.Run(() => CopyStore.Delete(folder), cancel);
         if (source.Node == parts.Self.Node)
         {
             var local = Find(parts, source, instance) ?? throw new WorkException($"copy {source.Id} no longer exists");
-            await LocalCopy.MakeAsync(parts.Driver, local, folder, cancel);
-            return $"from node {parts.Self.Name}";
+            return CopyLocalAsync(job, local, instance, cancel);
         }
 
-        if (parts.Session.Store.Read().State.Nodes.Find(source.Node) is not { IsGone: false } node)
-        {
-            throw new WorkException($"the node with copy {source.Id} was removed from the cluster");
-        }
-
-        await TransferAsync(job, node, StreamPrefix, instance, folder, cancel);
-        return $"from node {node.Name}";
+        return parts.Session.Store.Read().State.Nodes.Find(source.Node) is { IsGone: false } node
+            ? TransferAsync(job, node, StreamPrefix, instance, cancel)
+            : throw new WorkException($"the node with copy {source.Id} was removed from the cluster");
     }
 
-    /// <summary>Copies the folder that another node serves under a stream prefix. An interrupted transfer is resumed.</summary>
-    public async Task TransferAsync(Job job, Node from, string prefix, InstanceId instance, string folder, CancellationToken cancel)
+    /// <summary>Copies a folder of this node to the staging folder of the job, and verifies the copy.</summary>
+    public async Task<string> CopyLocalAsync(Job job, string from, InstanceId instance, CancellationToken cancel)
+    {
+        var paths = parts.Self.Paths;
+        var folder = paths.Arriving(instance, job.Id);
+        await Task.Run(() => CopyStore.Delete(folder), cancel);
+        CopiedHome.Begin(paths, instance, job.Id);
+        var source = new FolderSource(parts.Self.Name, new OfferedHome(from, Settings: ""));
+        await new CopiedFiles(parts.Driver, folder, paths.CopyLists(instance, job.Id), new SourceWords(source, progress: null))
+            .CopyOnceAsync(stop => LocalCopy.MakeAsync(parts.Driver, from, folder, stop), ReconnectTimeout, cancel);
+        CopiedHome.Delete(paths, instance, job.Id);
+        return $"from node {parts.Self.Name}";
+    }
+
+    /// <summary>
+    /// Copies the folder that another node serves to the staging folder of the job, and verifies the copy. An interrupted
+    /// transfer is resumed.
+    /// </summary>
+    public async Task<string> TransferAsync(Job job, Node from, string prefix, InstanceId instance, CancellationToken cancel)
     {
         var paths = parts.Self.Paths;
         var source = new HomeSource(parts.Session, from, what => new StreamOpening { What = prefix + what, Job = job.Id });
         using var progress = new CopyProgress(paths.LogsOf(Model.Jobs.JobWork.RunOf(job.Id)), TimeProvider.System);
 
         // The instance's user owns each file as soon as it arrives, so the files go to a folder that only root can enter.
-        var staging = CopiedHome.Begin(paths, instance, job.Id);
-        if (!Directory.Exists(staging))
+        var closed = CopiedHome.Begin(paths, instance, job.Id);
+        if (!Directory.Exists(closed))
         {
             await CopyRoom.RequireAsync(new SourceWords(source, progress), paths.Homes, copies: 1, cancel);
-            DurableFile.CreateFolder(staging);
+            DurableFile.CreateFolder(closed);
         }
 
-        var pass = new CopyPass(parts.Driver, new HomeCopy(Rsync.Find(parts.Self.Name), staging), progress, source);
-        await pass.RunAsync(isLive: false, ReconnectTimeout, cancel);
-        CopyStore.Rename(staging, folder);
+        var pass = new CopyPass(parts.Driver, new HomeCopy(Rsync.Find(parts.Self.Name), closed), progress, source);
+        await new CopiedFiles(parts.Driver, closed, paths.CopyLists(instance, job.Id), new SourceWords(source, progress))
+            .CopyOnceAsync(stop => pass.RunAsync(isLive: false, ReconnectTimeout, stop), ReconnectTimeout, cancel);
+        CopyStore.Rename(closed, paths.Arriving(instance, job.Id));
         CopiedHome.Delete(paths, instance, job.Id);
+        return $"from node {from.Name}";
     }
 
     private static OfferedHome Offer(StreamAsk ask)

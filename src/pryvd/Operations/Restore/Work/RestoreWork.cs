@@ -27,8 +27,8 @@ internal sealed class RestoreWork(AgentParts parts, BackupPrograms programs)
         var order = new SaveOrder("/", new BackupOrder { Action = BackupOrder.Fetch, Copy = words[^1], Target = folder });
         var said = RestoreJob.SourceOf(ask.Job) switch
         {
-            { } source => await new CopyFetch(parts).RunAsync(ask.Job, source, held.Instance, folder, cancel),
-            _ when words[^1] == RestoreJob.Kept => await new KeptFetch(parts).RunAsync(ask.Job, held, folder, cancel),
+            { } source => await new CopyFetch(parts).RunAsync(ask.Job, source, held.Instance, cancel),
+            _ when words[^1] == RestoreJob.Kept => await new KeptFetch(parts).RunAsync(ask.Job, held, cancel),
             _ => await programs.RunAsync(ask, _ => Task.FromResult(order), cancel),
         };
         var problem = await CheckAsync(held, folder, cancel).ConfigureAwait(false)
