@@ -63,13 +63,13 @@ public sealed class DataCopyTests(ITestOutputHelper output) : ClusterTest(output
         await File.WriteAllTextAsync(DataFile(home), "copied");
         bool HasFile(JsonElement copy) =>
             File.Exists($"{Nodes.Nodes.Single(node => node.Name == Text(copy, "node")).DataDir}/{Text(copy, "folder")}/data");
-        await Until.Holds("the standby has the file", async () => (await ListAsync()).Count(HasFile) == 2);
-        await ApplyAsync("standby: 1h\n");
+        await Until.Holds("the standby has the file", async () =>
+            (await ListAsync()).Any(copy => Text(copy, "role") == "standby" && HasFile(copy)));
         var id = Text((await ListAsync()).Single(copy => Text(copy, "role") == "standby"), "id")!;
-        File.Delete(DataFile(home));
 
         (await Nodes[0].Cli("data", "delete", id, "--yes", "--accept-loss")).Refused(5);
         await RestoreAsync(id, home, "copied");
+        Assert.Contains(await ListAsync(), copy => Text(copy, "reason") == "replaced");
     }
 
     [LabFact("unshare", "nsenter", "mount")]

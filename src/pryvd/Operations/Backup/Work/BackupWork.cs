@@ -65,7 +65,7 @@ internal sealed class BackupWork(AgentParts parts, BackupPrograms programs)
         ask.Over.ThrowIfCancellationRequested();
         if (ask.Work.Command == SavedCopy.ClusterSubject)
         {
-            WholeFolder.Delete(StateFolder);
+            CopyStore.Delete(StateFolder);
         }
 
         return programs.FindHeld(ask.Work.Command) is { } held ? await _writes.LetGoAsync(held, ask.Over).ConfigureAwait(false) : null;

@@ -56,7 +56,7 @@ internal sealed class OwnCopies(AgentPaths paths, HookRunner hooks, IDriver driv
     private string Create(long job, Assignment held)
     {
         var (home, folder) = (paths.Home(held.Instance), paths.Arriving(held.Instance, job));
-        WholeFolder.Delete(folder);
+        CopyStore.Delete(folder);
         var (needed, free) = (WholeFolder.Size(home), new DriveInfo(paths.Homes).AvailableFreeSpace - SpareBytes);
         if (needed > free)
         {

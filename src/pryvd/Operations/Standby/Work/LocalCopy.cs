@@ -1,3 +1,4 @@
+using Pryvd.Agent.Data;
 using Pryvd.Agent.Drivers;
 using Pryvd.Agent.Runner;
 using Pryvd.Hosting;
@@ -40,7 +41,7 @@ internal static class LocalCopy
         {
             if (!isWhole && !cancel.IsCancellationRequested)
             {
-                await Task.Run(() => WholeFolder.Delete(to), CancellationToken.None).ConfigureAwait(false);
+                await Task.Run(() => CopyStore.Delete(to), CancellationToken.None).ConfigureAwait(false);
             }
         }
     }

@@ -100,7 +100,7 @@ internal sealed class StandbyFiles(IDriver? driver, StandbyFolder folder, IHomeS
 
         if (!File.Exists(folder.FilesOf(tree)) && folder.Whole is { } whole)
         {
-            await Task.Run(() => WholeFolder.Delete(folder.TreeOf(tree)), cancel).ConfigureAwait(false);
+            await Task.Run(() => CopyStore.Delete(folder.TreeOf(tree)), cancel).ConfigureAwait(false);
             await LocalCopy.MakeAsync(driver, folder.TreeOf(whole.Tree), folder.TreeOf(tree), cancel).ConfigureAwait(false);
             if (File.Exists(folder.FilesOf(whole.Tree)))
             {

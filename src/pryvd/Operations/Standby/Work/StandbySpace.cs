@@ -42,7 +42,7 @@ internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
     private void Discard(string tree)
     {
         File.Delete(folder.FilesOf(tree));
-        WholeFolder.Delete(folder.TreeOf(tree));
+        CopyStore.Delete(folder.TreeOf(tree));
         File.Delete(folder.TouchedOf(tree));
         File.WriteAllBytes(FullFlag, []);
     }

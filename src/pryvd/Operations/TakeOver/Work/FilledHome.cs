@@ -55,7 +55,7 @@ internal sealed class FilledHome(AgentPaths paths, string clusterId, InstanceId 
     /// <summary>Makes room for the next try, and keeps what an instance may have written that ran there.</summary>
     /// <returns>Where it is then; null when there was nothing.</returns>
     /// <exception cref="IOException">The disk refused.</exception>
-    public string? PutAside() => HomeFolders.PutAside(Folder);
+    public string? PutAside() => CopyStore.PutAside(Folder);
 
     /// <summary>Deletes a copy in which nothing has run.</summary>
     /// <exception cref="IOException">The disk refused.</exception>
@@ -63,7 +63,7 @@ internal sealed class FilledHome(AgentPaths paths, string clusterId, InstanceId 
     {
         if (IsClosed)
         {
-            WholeFolder.Delete(Folder);
+            CopyStore.Delete(Folder);
         }
     }
 }

@@ -1,10 +1,12 @@
 using System.Globalization;
 using Pryvd.Agent.Core;
+using Pryvd.Agent.Data;
 using Pryvd.Agent.Runner;
 using Pryvd.Backup;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Model.Jobs;
 using Pryvd.Model.Users;
 
@@ -58,9 +60,9 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
     {
         foreach (var folder in Directory.Exists(paths.UserBackups) ? Directory.GetDirectories(paths.UserBackups) : [])
         {
-            if (long.TryParse(Path.GetFileName(folder), CultureInfo.InvariantCulture, out var job) && HomeClaims.IsOver(state, job))
+            if (long.TryParse(Path.GetFileName(folder), CultureInfo.InvariantCulture, out var job) && CopyPolicy.IsJobOver(state, job))
             {
-                WholeFolder.Delete(folder);
+                CopyStore.Delete(folder);
             }
         }
     }
@@ -71,7 +73,7 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
         var (move, folder) = user is null ? throw new WorkException("nobody knows the user any more") : (new UserMove(user.Name, user.Instance, user.Instance, "", IsLast: false), FolderOf(job, "saved"));
 
         // Nothing of another user, or of an attempt before.
-        WholeFolder.Delete(folder);
+        CopyStore.Delete(folder);
         using (await parts.Turns.EnterAsync(move.From, move.User, cancel).ConfigureAwait(false))
         {
             await ExportAsync(move, FileIn(folder, move), cancel).ConfigureAwait(false);
