@@ -1,6 +1,7 @@
 using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Operations;
 using Pryvd.Planning;
 using Pryvd.Rpc;
@@ -63,7 +64,7 @@ internal static class DataRollbackPlans
         var marked = assignment with { Rollback = assignment.Rollback with { ReturnTo = target.Version } };
         var isUnusable = assignment.Rollback.Copy is { } recorded
             && (DataRollbacks.IsTooNew(input.State, target, recorded)
-                || !DataRollbacks.NeedsCopyOn(input.State, assignment.Instance, recorded.Node, input.TimeMs));
+                || !CopyPolicy.NeedsPreUpdateCopy(input.State, assignment.Instance, recorded.Node, input.TimeMs));
         if (isUnusable || DataReturns.CopyOf(marked, input.StandbyOf(assignment)) is not { } copy)
         {
             throw Errors.Conflict(

@@ -1,4 +1,3 @@
-using Pryvd.Agent.Core;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
@@ -45,20 +44,20 @@ internal sealed class SimDisks
         return Homes.TryGetValue(order.Instance, out var home) && CopyPolicy.MayStartFromHome(order, home.Job, order.Generation);
     }
 
-    /// <summary>As the agent's <c>FormerHomes</c>: what was given away is no home any more, and what never became one is deleted.</summary>
+    /// <summary>As the agent's <c>CopyRetention</c>: what was given away is no home any more, and what never became one is deleted.</summary>
     public void Tidy(ClusterState state, NodeId self)
     {
-        foreach (var instance in Homes.Where(home => HomeClaims.GivenAwayBy(state, self, home.Key, home.Value.Job) is not null).Select(home => home.Key).ToList())
+        foreach (var instance in Homes.Where(home => CopyPolicy.GivenAwayBy(state, self, home.Key, home.Value.Job) is not null).Select(home => home.Key).ToList())
         {
             Homes.Remove(instance);
         }
 
-        foreach (var (instance, standby) in Standbys.Where(item => item.Value.Job > 0 && HomeClaims.IsAbandoned(state, self, item.Key, item.Value.Job)).ToList())
+        foreach (var (instance, standby) in Standbys.Where(item => item.Value.Job > 0 && CopyPolicy.IsAbandoned(state, self, item.Key, item.Value.Job)).ToList())
         {
             Standbys[instance] = standby with { Job = 0 };
         }
 
-        foreach (var copy in Arriving.Keys.Where(copy => HomeClaims.IsAbandoned(state, self, copy.Instance, copy.Job)).ToList())
+        foreach (var copy in Arriving.Keys.Where(copy => CopyPolicy.IsAbandoned(state, self, copy.Instance, copy.Job)).ToList())
         {
             Arriving.Remove(copy);
         }

@@ -17,7 +17,7 @@ internal sealed partial class HomeFolders
     public string? Forget(Assignment order)
     {
         RequireLost(order);
-        var aside = PutAside(paths.Home(order.Instance));
+        var aside = CopyStore.PutAside(paths.Home(order.Instance));
         Make(order with { HomeMade = false });
         return aside;
     }
@@ -36,7 +36,7 @@ internal sealed partial class HomeFolders
             if (HomeMarker.Read(home) is not null)
             {
                 // An older copy of the instance's data.
-                PutAside(home);
+                CopyStore.PutAside(home);
             }
 
             CopyStore.Adopt(() => Move(source, home), home);

@@ -281,12 +281,12 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
             return marker.Generation == order.Generation ? null : $"{order.Instance} goes on with the data that an earlier {order.Instance} left in {folder}.";
         }
 
-        var aside = PutAside(folder);
+        var aside = CopyStore.PutAside(folder);
         DurableFile.CreateFolder(paths.Homes);
         DurableFile.CreateFolder(Path.GetDirectoryName(folder)!);
         DurableFile.CreateFolder(folder);
         HomeMarker.Write(folder, clusterId, order, clock.GetUtcNow());
-        return aside is null ? null : $"{order.Instance}: files without a marker were in its way and are in {aside} now; delete them when nobody needs them.";
+        return aside is null ? null : $"{order.Instance}: files without a marker were in its way and are in {aside} now; 'pryvd data list' shows when they expire.";
     }
 
     /// <summary>A home that a job copied here takes its place, when the job has given it to this node. Only then is it marked as a home.</summary>
@@ -310,7 +310,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         var marker = HomeMarker.Read(copied);
         var isOld = marker is { IsReturned: true } || copied == new StandbyFolder(paths.Standby(order.Instance)).TakenBy(order.HomeJob);
         (HomeMarker.OfReturned(clusterId, order, clock.GetUtcNow(), marker) with { Before = marker?.Before, IsReturned = isOld, ReplacedAt = marker?.ReplacedAt }).Write(copied);
-        var aside = PutAside(folder);
+        var aside = CopyStore.PutAside(folder);
         if (Directory.Exists(folder))
         {
             Directory.Delete(folder);
@@ -320,29 +320,6 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         new FormerOwners(folder).Forget();
         CopiedHome.Delete(paths, order.Instance, order.HomeJob);
         DurableFile.Flush(Path.GetDirectoryName(folder)!);
-        return aside is null ? null : $"{order.Instance}: an older copy of its data was in the way and is in {aside} now; delete it when nobody needs it.";
-    }
-
-    /// <summary>What somebody left without a marker is neither used nor deleted.</summary>
-    /// <param name="folder">What is put aside.</param>
-    /// <param name="home">Beside this home; null where it is the folder itself.</param>
-    /// <returns>Where it is now; null when there was nothing.</returns>
-    public static string? PutAside(string folder, string? home = null)
-    {
-        if (!Directory.Exists(folder) || !Directory.EnumerateFileSystemEntries(folder).Any())
-        {
-            return null;
-        }
-
-        for (var number = 1; ; number++)
-        {
-            var aside = $"{home ?? folder}{AgentPaths.FormerMark}{number}";
-            if (!Path.Exists(aside))
-            {
-                CopyStore.Rename(folder, aside);
-                DurableFile.Flush(Path.GetDirectoryName(folder)!);
-                return aside;
-            }
-        }
+        return aside is null ? null : $"{order.Instance}: an older copy of its data was in the way and is in {aside} now; 'pryvd data list' shows when it expires.";
     }
 }

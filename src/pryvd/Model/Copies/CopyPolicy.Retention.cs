@@ -83,6 +83,11 @@ public static partial class CopyPolicy
         return data.ReturnTo > 0 || IsUpdating(state, instance) || nowMs - copy.MomentMs < DefaultRetentionMs;
     }
 
+    /// <summary>Whether the rounds of a standby may overwrite its pre-update copy.</summary>
+    /// <param name="copyMs">The point in time of the pre-update copy.</param>
+    public static bool HasPreUpdateCopyExpired(ClusterState state, InstanceId instance, NodeId node, long copyMs, long nowMs) =>
+        nowMs - copyMs > DefaultRetentionMs && !IsUpdating(state, instance) && !NeedsPreUpdateCopy(state, instance, node, nowMs);
+
     /// <summary>Adds to a scanned record what only the cluster state knows.</summary>
     public static DataCopy Describe(DataCopy copy, ClusterState state, long nowMs)
     {
@@ -115,7 +120,7 @@ public static partial class CopyPolicy
 
         return copy.Role switch
         {
-            CopyRole.Home => copy.HomeJob >= assignment.HomeJob && copy.Generation >= assignment.HomeFrom,
+            CopyRole.Home => MayStartFromHome(assignment, copy.HomeJob, copy.Generation),
             CopyRole.Staging or CopyRole.Standby => copy.Job > 0 && copy.Job == assignment.HomeJob,
             _ => false,
         };
@@ -357,7 +362,7 @@ public static partial class CopyPolicy
     }
 
     private static bool IsFailing(ClusterState state, Assignment assignment) =>
-        state.Running.StatusOf(assignment)?.State is InstanceState.DataLost or InstanceState.CrashLoop;
+        HasLostHome(state, assignment) || state.Running.StatusOf(assignment)?.State == InstanceState.CrashLoop;
 
     /// <summary>Whether the instance works with the data that a move took from the copy.</summary>
     private static bool HasRunWell(ClusterState state, DataCopy source)

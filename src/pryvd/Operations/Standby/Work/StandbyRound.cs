@@ -67,7 +67,7 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
             return Note(whole with { MomentMs = began, HeldMs = 0 });
         }
 
-        if (await Task.Run(() => folder.PutReplacedAside(DateTimeOffset.FromUnixTimeMilliseconds(began) + FormerHomes.KeptFor, CopyRoom.IsThereFor), cancel).ConfigureAwait(false) is { } aside)
+        if (await Task.Run(() => folder.PutReplacedAside(DateTimeOffset.FromUnixTimeMilliseconds(began + CopyPolicy.DefaultRetentionMs), CopyRoom.IsThereFor), cancel).ConfigureAwait(false) is { } aside)
         {
             Say($"the instance has other data now; what its standby had before that is in {aside} for a day");
         }

@@ -11,6 +11,7 @@ using Pryvd.Commands;
 using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
+using Pryvd.Model.Copies;
 using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
@@ -25,9 +26,6 @@ internal sealed class StandbyRounds(AgentParts parts)
     public const string Turn = "";
 
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
-
-    /// <summary>A copy from before an update, once the new version has run well.</summary>
-    private static readonly TimeSpan KeptFor = FormerHomes.KeptFor;
 
     /// <summary>The latest round of each instance, with the timestamp of its start.</summary>
     private readonly Dictionary<InstanceId, (long Began, Task<RoundEnd> Round)> _rounds = [];
@@ -182,20 +180,24 @@ internal sealed class StandbyRounds(AgentParts parts)
 
     private void Put(InstanceId instance, string problem)
     {
-        var whole = new StandbyFolder(Paths.Standby(instance)).Whole is { } noted && noted.MomentMs >= _since.GetValueOrDefault(instance) ? noted : null;
-        parts.Standbys.Put(instance, new StandbyCopy(whole?.MomentMs ?? 0, whole?.HeldMs ?? 0, problem) { Lineage = whole?.Lineage ?? 0, Term = whole?.Term ?? 0, Kept = whole?.Kept is { } kept ? new KeptCopy(kept.Version, kept.MomentMs) : null });
+        var folder = new StandbyFolder(Paths.Standby(instance));
+        var whole = folder.Whole is { } noted && noted.MomentMs >= _since.GetValueOrDefault(instance) ? noted : null;
+
+        // After a failover to this node, the pre-update copy is all that the folder has.
+        var preUpdate = folder.Whole is null ? folder.Kept : whole?.Kept;
+        parts.Standbys.Put(instance, new StandbyCopy(whole?.MomentMs ?? 0, whole?.HeldMs ?? 0, problem) { Lineage = whole?.Lineage ?? 0, Term = whole?.Term ?? 0, Kept = preUpdate is { } kept ? new KeptCopy(kept.Version, kept.MomentMs) : null });
     }
 
     private async Task RoundAsync(ClusterState state, Assignment held, CancellationToken cancel)
     {
         var (folder, home) = (new StandbyFolder(Paths.Standby(held.Instance)), state.Nodes.Find(held.Node)!);
-        if (folder.Whole is { Job: > 0 and var job } && HomeClaims.IsOver(state, job))
+        if (folder.Whole is { Job: > 0 and var job } && CopyPolicy.IsJobOver(state, job))
         {
             folder.Free();
         }
 
-        if (folder.Whole?.Kept is { } kept && parts.Session.Time.NowMs - kept.MomentMs > KeptFor.TotalMilliseconds && state.Running.Components.GetValueOrDefault(held.Instance.Component) is not { Update.Stage: not UpdateStage.None }
-            && !DataRollbacks.NeedsCopyOn(state, held.Instance, parts.Self.Node, parts.Session.Time.NowMs))
+        if (folder.Kept is { } kept
+            && CopyPolicy.HasPreUpdateCopyExpired(state, held.Instance, parts.Self.Node, kept.MomentMs, parts.Session.Time.NowMs))
         {
             folder.KeepNothing();
         }
