@@ -9,7 +9,7 @@ public sealed partial class FloorsTests
 {
     /// <summary>The row in which each folder stands. Those of one row do not know each other.</summary>
     private static readonly Dictionary<string, int> Floors = File.ReadLines(Path.Combine(Repository.Root, "docs/architecture.md"))
-        .SkipWhile(line => !line.StartsWith("| floor |", StringComparison.Ordinal)).Skip(2).TakeWhile(line => line.StartsWith('|'))
+        .SkipWhile(line => !line.StartsWith("| layer |", StringComparison.Ordinal)).Skip(2).TakeWhile(line => line.StartsWith('|'))
         .SelectMany((line, row) => Folder().Matches(line.Split('|')[1]).Select(folder => (folder.Groups[1].Value, row)))
         .ToDictionary(folder => folder.Value, folder => folder.row, StringComparer.Ordinal);
 
