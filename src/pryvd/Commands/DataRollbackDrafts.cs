@@ -35,15 +35,17 @@ internal static class DataRollbackDrafts
         }
 
         var dataVersion = old.Rollback.Copy?.DataVersion ?? old.Rollback.ReturnTo;
-        var next = old with { Rollback = new RollbackData(dataVersion, null, 0) };
-        if (old.SpecVersion == component.Version)
-        {
-            next = next with { Rollback = DataRollbacks.AfterUpdate(draft.State, component, next) };
-        }
-
+        var copy = old.Rollback.Copy is { } used ? used with { ReturnedMs = draft.TimeMs } : null;
+        var next = old with { Rollback = Settled(draft, component, old, new RollbackData(dataVersion, copy, 0)) };
         Put(draft, old, next, "instance.data_returned");
         return null;
     }
+
+    /// <summary>The record of an instance that a job moves. Only a failover names the time of the data that it continues with.</summary>
+    public static RollbackData AfterMove(Draft draft, Decision decision, Component component, Assignment old) =>
+        decision.CopyMomentMs == 0
+            ? old.Rollback
+            : Settled(draft, component, old, DataRollbacks.AfterFailover(component, old.Rollback, decision.CopyMomentMs));
 
     /// <summary>Marks every instance and left home whose data is newer than the version that comes back.</summary>
     /// <param name="isAutomatic">Whether the planner decided on the rollback.</param>
@@ -82,7 +84,8 @@ internal static class DataRollbackDrafts
                 return data;
             }
 
-            return data with { ReturnTo = target.Version };
+            // A copy that has come back once is from before an earlier update.
+            return data with { ReturnTo = target.Version, Copy = data.Copy is { ReturnedMs: 0 } ? data.Copy : null };
         }
     }
 
@@ -97,6 +100,12 @@ internal static class DataRollbackDrafts
             draft.Change(assignment, assignment with { Rollback = data }, "instance.data_rollback");
         }
     }
+
+    /// <summary>If the instance has the present version, no update follows that would decide whether it may start.</summary>
+    private static RollbackData Settled(Draft draft, Component component, Assignment assignment, RollbackData data) =>
+        data is { DataVersion: > 0, ReturnTo: 0 } && assignment.SpecVersion == component.Version
+            ? DataRollbacks.AfterUpdate(draft.State, component, assignment with { Rollback = data })
+            : data;
 
     private static void Put(Draft draft, Assignment old, Assignment next, string eventKind)
     {

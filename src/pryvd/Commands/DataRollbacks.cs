@@ -1,6 +1,5 @@
 using Pryvd.Model;
 using Pryvd.Model.Components;
-using Pryvd.Model.Copies;
 
 namespace Pryvd.Commands;
 
@@ -40,9 +39,28 @@ public static class DataRollbacks
         return needsReturn ? left : Admit(state, component, left with { ReturnTo = 0 });
     }
 
+    /// <summary>The record of an instance that continues with a standby from the given time.</summary>
+    public static RollbackData AfterFailover(Component component, RollbackData data, long standbyMs)
+    {
+        if (data.Copy is not { } copy)
+        {
+            return data;
+        }
+
+        if (standbyMs > copy.MomentMs)
+        {
+            var hasNewerData = standbyMs < copy.ReturnedMs;
+            return hasNewerData ? new RollbackData(0, copy with { ReturnedMs = 0 }, copy.FirstVersion - 1) : data;
+        }
+
+        // The standby was the pre-update copy itself. No new version has written to it, and it is the home from now on.
+        var needsCheck = data.BlocksStart || (component.Update.IsTrial && copy.ReturnedMs == 0);
+        return needsCheck ? new RollbackData(copy.DataVersion, null, 0) : RollbackData.None;
+    }
+
     /// <summary>Whether data must be replaced by its pre-update copy before an earlier version runs on it.</summary>
     public static bool IsNewerThan(ClusterState state, ComponentVersion target, long dataVersion, PreUpdateCopy? copy) =>
-        copy?.FirstVersion > target.Version
+        (copy is { ReturnedMs: 0 } && copy.FirstVersion > target.Version)
         || (dataVersion > target.Version && !RunsSame(state, dataVersion, target.Spec));
 
     /// <summary>Whether a pre-update copy was itself written by a version later than the target.</summary>
@@ -69,10 +87,6 @@ public static class DataRollbacks
             && AfterUpdate(state, component, assignment).BlocksStart;
     }
 
-    /// <summary>Whether a node must keep its pre-update copy of an instance, whether or not it still has the standby.</summary>
-    public static bool NeedsCopyOn(ClusterState state, InstanceId instance, NodeId node, long nowMs) =>
-        CopyPolicy.NeedsPreUpdateCopy(state, instance, node, nowMs);
-
     /// <summary>Whether the version ran the same program as the spec. False if the history no longer has the version.</summary>
     public static bool RunsSame(ClusterState state, long version, ComponentSpec spec) =>
         state.Running.Versions.Find(spec.Name, version) is { } known
@@ -89,7 +103,7 @@ public static class DataRollbacks
         }
 
         // A second update follows one that never ran well. A rollback skips both, so it needs the earlier copy.
-        if (data.Copy is { } copy && copy.LastRunVersion == data.DataVersion
+        if (data.Copy is { ReturnedMs: 0 } copy && copy.LastRunVersion == data.DataVersion
             && state.Running.Versions.LastThatRan(component)?.Version < copy.FirstVersion)
         {
             return new RollbackData(0, copy with { LastRunVersion = component.RunVersion }, 0);

@@ -25,12 +25,14 @@ internal static partial class DecideCommand
         }
 
         draft.RemoveStatus(old.Instance);
+        var rollback = DataRollbackDrafts.AfterMove(draft, decision, component, old);
         var next = old with
         {
+            Rollback = rollback,
             Node = id,
             Generation = draft.Index.Value,
             ArrivalGeneration = 0,
-            Wanted = !component.Stopped && old.Spec.Schedule is null && !old.Rollback.BlocksStart,
+            Wanted = !component.Stopped && old.Spec.Schedule is null && !rollback.BlocksStart,
             HomeMade = true,
             HomeJob = job,
             HomeFrom = 0,

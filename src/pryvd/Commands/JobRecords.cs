@@ -52,6 +52,7 @@ public static class JobRecords
             ComponentVersion = wish.ComponentVersion,
             AssignmentChanged = wish.AssignmentChanged.Value,
             NodeChanged = wish.NodeChanged.Value,
+            CopyMomentMs = wish.CopyMomentMs,
             PrimaryChanged = wish.PrimaryChanged.Value,
         };
         foreach (var (name, number) in wish.Ports)

@@ -153,6 +153,33 @@ public sealed class DataRollbackTests
     }
 
     [Fact]
+    public void A_failover_to_a_standby_from_before_the_rollback_rolls_the_data_back_again()
+    {
+        Apply("new");
+        Settle();
+        var (standbyMs, standby) = (NowMs, _data[Db]);
+        RollBack(withData: true);
+        AssertRolledBack();
+
+        FailOver(standbyMs, standby);
+        _oldWrites[Db] = _kept[Db].Data.Count;
+        AssertRolledBack();
+    }
+
+    [Fact]
+    public void A_failover_that_uses_up_the_pre_update_copy_makes_another_one()
+    {
+        Apply("new");
+        Until(() => _data[Db].Contains("new"));
+        var (copy, data) = _kept[Db];
+        _kept.Remove(Db);
+        FailOver(copy.MomentMs, data);
+        Until(() => _data[Db].Contains("new"));
+        _crashing.Add("new");
+        AssertRolledBack();
+    }
+
+    [Fact]
     public void The_old_version_returns_by_itself_if_no_copy_can_be_made()
     {
         _copiesFail = true;
@@ -195,6 +222,22 @@ public sealed class DataRollbackTests
         envelope.PutComponent.Writes[0].Returns = true;
         envelope.PutComponent.Writes[0].DataOfVersion = withData ? 1 : 0;
         Commit(envelope);
+    }
+
+    /// <summary>Commits the decisions of a failover to a standby with this time and data.</summary>
+    private void FailOver(long standbyMs, ImmutableList<string> standby)
+    {
+        Commit(MakeRunning.Decide(MakeRunning.Decision(_records, "stop", "db", 0)));
+        Put(new JobChange(FailoverJob.Of(Db, machineOff: true), []));
+        var (job, node) = (State.Jobs.Values.Last(), State.Nodes.Find(First.Standby!.Value)!);
+        var move = StepInput(job).Wish(First, JobDecision.Move, "a test") with
+        {
+            Node = node.Id,
+            NodeChanged = node.Changed,
+            CopyMomentMs = standbyMs,
+        };
+        Put(new JobChange(job with { State = JobState.Done }, []) { Instances = [move] });
+        _data[Db] = standby;
     }
 
     private bool IsSettled() => Component.Update.Stage == UpdateStage.None

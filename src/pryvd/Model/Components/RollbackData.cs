@@ -19,4 +19,8 @@ public sealed record RollbackData(long DataVersion, PreUpdateCopy? Copy, long Re
 /// <param name="DataVersion">The run version that wrote the data.</param>
 /// <param name="FirstVersion">The first version of the component that started after the copy.</param>
 /// <param name="LastRunVersion">The last run version that relied on this copy. It differs after a second update.</param>
-public sealed record PreUpdateCopy(NodeId Node, long MomentMs, long DataVersion, long FirstVersion, long LastRunVersion);
+public sealed record PreUpdateCopy(NodeId Node, long MomentMs, long DataVersion, long FirstVersion, long LastRunVersion)
+{
+    /// <summary>When the copy replaced the newer data; 0 if it has not. A standby from before then still has the newer data.</summary>
+    public long ReturnedMs { get; init; }
+}

@@ -33,6 +33,9 @@ public sealed record JobDecision(InstanceId Instance, string Action, string Reas
     /// <summary>For a move: the numbers of its ports there.</summary>
     public IReadOnlyDictionary<string, int> Ports { get; init; } = new SortedDictionary<string, int>(StringComparer.Ordinal);
 
+    /// <summary>For the move of a failover, from command set 5 on: the time of the standby.</summary>
+    public long CopyMomentMs { get; init; }
+
     public required long ComponentVersion { get; init; }
 
     public required LogIndex AssignmentChanged { get; init; }

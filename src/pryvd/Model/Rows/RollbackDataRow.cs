@@ -22,7 +22,8 @@ internal static class RollbackDataRow
                 .Number("moment_ms", copy.MomentMs)
                 .Number("data_version", copy.DataVersion)
                 .Number("first_version", copy.FirstVersion)
-                .Number("last_run_version", copy.LastRunVersion));
+                .Number("last_run_version", copy.LastRunVersion)
+                .OptionalNumber("returned_ms", copy.ReturnedMs));
         }
 
         return json.Object(Field, fields);
@@ -45,5 +46,8 @@ internal static class RollbackDataRow
         row.Number("moment_ms"),
         row.Number("data_version"),
         row.Number("first_version"),
-        row.Number("last_run_version"));
+        row.Number("last_run_version"))
+    {
+        ReturnedMs = row.OptionalNumber("returned_ms"),
+    };
 }

@@ -50,6 +50,9 @@ public static class FailoverJob
     public static bool IsUnderWay(ClusterState state, Assignment held) =>
         state.Jobs.Values.Any(job => job.IsOpen && job.Kind == Name && job.Subjects[0] == JobRules.SubjectOf(held.Instance));
 
+    /// <summary>The time of the standby that the job gave to its instance; 0 for other jobs, and before that step.</summary>
+    public static long MomentOf(Job job) => job.Kind == Name ? Number(job[Moment]) : 0;
+
     /// <summary>Why an instance cannot go on with its standby; null when it can.</summary>
     /// <param name="state">Of the cluster.</param>
     /// <param name="held">The instance.</param>
@@ -168,7 +171,13 @@ public static class FailoverJob
         return StepResult.Done($"{held.Instance} starts on {keeper.Name} {DataOf(next)}") with
         {
             Job = next,
-            Instances = [input.Wish(held, JobDecision.Move, $"went on with its standby by job {job.Id}, {DataOf(next)}. {LostWrites(next)}") with { Node = keeper.Id, Ports = destination.Ports, NodeChanged = keeper.Changed }],
+            Instances = [input.Wish(held, JobDecision.Move, $"went on with its standby by job {job.Id}, {DataOf(next)}. {LostWrites(next)}") with
+            {
+                Node = keeper.Id,
+                Ports = destination.Ports,
+                NodeChanged = keeper.Changed,
+                CopyMomentMs = held.Rollback.Copy is null ? 0 : Number(moment),
+            }],
         };
     }
 
@@ -178,6 +187,11 @@ public static class FailoverJob
         if (input.State.Running.Assignments.Find(instance) is not { } held || held.HomeJob != job.Id)
         {
             return new StepResult(StepTurn.End, $"{instance} was given to {job[To]}, and somebody has changed it since");
+        }
+
+        if (input.State.Running.IsServing(held) && FrozenUsers.Thaw(job, input, held, MomentOf(job)) is { } thawing)
+        {
+            return thawing;
         }
 
         var status = input.State.Running.StatusOf(held);

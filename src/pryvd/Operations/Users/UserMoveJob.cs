@@ -56,7 +56,7 @@ public static class UserMoveJob
         new("copy", Copy, Discard),
         new("switch", Switch, ThawSource),
         new("thaw", ThawTarget, IsFinal: true),
-        new(AtHome, Wait, IsFinal: true),
+        new(AtHome, (job, input) => AwaitStandby(job, input) ?? Wait(job, input), IsFinal: true),
         new("delete", Delete, IsFinal: true),
     ]);
 
@@ -131,6 +131,32 @@ public static class UserMoveJob
     {
         var result = Must(job, input, HookNames.Thaw, To);
         return result.Turn == StepTurn.Done ? result with { Job = result.Job!.With(Due, Text(input.NowMs + Number(job, Keep))) with { Subjects = [UserEvent.CopyOf(Instance(job, From), KeyOf(job))] } } : result;
+    }
+
+    /// <summary>A standby of the target from before the move has nothing of the user, so the source keeps its copy.</summary>
+    /// <returns>Null if no such standby matters.</returns>
+    private static StepResult? AwaitStandby(Job job, StepInput input)
+    {
+        if (input.State.Running.Assignments.ServingOf(Instance(job, To)) is not { } target || IsUseless(job, input))
+        {
+            return null;
+        }
+
+        var arrivedMs = Number(job, Due) - Number(job, Keep);
+        var standbyMs = input.State.Jobs.GetValueOrDefault(target.HomeJob) is { } mover ? FailoverJob.MomentOf(mover) : 0;
+        var hasMovedSince = job[Seen].Split(' ')[^1] != Text(target.Generation);
+        if (hasMovedSince && standbyMs > 0 && standbyMs < arrivedMs)
+        {
+            return new StepResult(
+                StepTurn.Fail,
+                $"{job[To]} failed over to a standby from before {job[UserText]} had moved there, and may lack the data. "
+                + $"{job[From]} keeps its copy, which is not deleted");
+        }
+
+        var isStandbyBehind = input.StandbyOf(target) is { IsWhole: true, Problem: "" } standby && standby.MomentMs < arrivedMs;
+        return isStandbyBehind && IsDue(job, input)
+            ? StepResult.Wait($"{job[UserText]} lives in {job[To]}; {job[From]} keeps its copy until the standby of {job[To]} has the data")
+            : null;
     }
 
     /// <summary>While the new home is not well, the former copy may be the only one.</summary>

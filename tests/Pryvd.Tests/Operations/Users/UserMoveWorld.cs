@@ -64,6 +64,9 @@ internal sealed class UserMoveWorld
     /// <summary>What the nodes of these instances say is not heard.</summary>
     public HashSet<NodeId> Silent { get; } = [];
 
+    /// <summary>The standby that every instance has; null for none.</summary>
+    public StandbyCopy? Standby { get; set; }
+
     public void Until(Func<Job, bool> isSo)
     {
         for (var tick = 0; !isSo(Job); tick++)
@@ -144,6 +147,7 @@ internal sealed class UserMoveWorld
             Waited = TimeSpan.FromMilliseconds(waited.Ms),
             NowMs = (long)Ticked.TotalMilliseconds,
             Hears = node => !Silent.Contains(node),
+            StandbyOf = _ => Standby,
             HomeOf = (component, key) => Records.FindUser(component, key)?.Instance,
             ResultOf = given => Silent.Contains(given.Node) ? null : _results.GetValueOrDefault(given.Id),
         };

@@ -26,7 +26,7 @@ internal sealed class UserWork(AgentParts parts)
         return "";
     }
 
-    private static UserMove MoveOf(Job job) => UserMoveJob.Read(job) ?? UserRestoreJob.Read(job) ?? UserEraseJob.Read(job) ?? throw new WorkException($"job {job.Id} works on no user");
+    private static UserMove MoveOf(Job job) => UserMoveJob.Read(job) ?? UserRestoreJob.Read(job) ?? UserEraseJob.Read(job) ?? FrozenUsers.Read(job) ?? throw new WorkException($"job {job.Id} works on no user");
 
     /// <returns>How far the data is here.</returns>
     private async Task<string> CopyAsync(WorkAsk ask, CancellationToken cancel)

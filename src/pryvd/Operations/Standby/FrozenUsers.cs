@@ -1,0 +1,63 @@
+using System.Globalization;
+using Pryvd.Commands;
+using Pryvd.Model.Components;
+using Pryvd.Model.Jobs;
+using Pryvd.Model.Users;
+
+namespace Pryvd.Operations;
+
+/// <summary>A standby may have been made while a job had frozen one user. After a failover, those users are thawed.</summary>
+public static class FrozenUsers
+{
+    private const string User = "thaw_user";
+
+    /// <summary>The last job whose user has been thawed.</summary>
+    private const string DoneUpTo = "thawed_job";
+
+    /// <summary>The user whom a failover is thawing; null for other jobs.</summary>
+    public static UserMove? Read(Job job) => job[User].Length == 0
+        ? null
+        : new UserMove(job[User], MoveJob.InstanceOf(job), MoveJob.InstanceOf(job), "", IsLast: false);
+
+    /// <summary>The next change of the failover job; null when no user is left to thaw.</summary>
+    public static StepResult? Thaw(Job failover, StepInput input, Assignment assignment, long standbyMs)
+    {
+        if (CommandVersions.Behind(input.State, CommandVersions.Fifth) is not null)
+        {
+            return null;
+        }
+
+        _ = long.TryParse(failover[DoneUpTo], CultureInfo.InvariantCulture, out var doneUpTo);
+        var earlier = input.State.Jobs.Values.FirstOrDefault(job => job.Id > doneUpTo && MayHaveFrozen(job, input, assignment, standbyMs));
+        if (earlier is null)
+        {
+            return null;
+        }
+
+        var result = UserSteps.Must(failover.With(User, UserOf(earlier)!.User), input, HookNames.Thaw, assignment.Instance);
+        if (result.Turn != StepTurn.Done)
+        {
+            return result;
+        }
+
+        var next = result.Job!.With(User, "").With(DoneUpTo, earlier.Id.ToString(CultureInfo.InvariantCulture));
+        return StepResult.Wait(failover.Message) with { Job = next };
+    }
+
+    private static bool MayHaveFrozen(Job job, StepInput input, Assignment assignment, long standbyMs)
+    {
+        if (UserOf(job) is null || job.StartedMs > standbyMs || (!job.IsOpen && job.ChangedMs < standbyMs))
+        {
+            return false;
+        }
+
+        // A job that still has the user as its subject runs the hook itself.
+        var (component, key) = (assignment.Instance.Component, UserEvent.KeyOf(job.Subjects[0]));
+        var subject = UserEvent.SubjectOf(component, key);
+        return UserOf(job)!.From.Component == component
+            && input.HomeOf(component, key) == assignment.Instance
+            && !input.State.Jobs.Values.Any(other => other.IsOpen && other.Subjects.Contains(subject));
+    }
+
+    private static UserMove? UserOf(Job job) => UserMoveJob.Read(job) ?? UserRestoreJob.Read(job);
+}
