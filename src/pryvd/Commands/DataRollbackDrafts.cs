@@ -56,7 +56,7 @@ internal static class DataRollbackDrafts
         var moments = new List<long?>();
         foreach (var assignment in state.Running.Assignments.Of(target.Component).Where(item => item.HomeMade).ToList())
         {
-            var data = Marked(assignment.Rollback, DataRollbacks.DataVersionOf(assignment));
+            var data = Marked(assignment.Rollback, DataRollbacks.DataVersionOf(assignment), assignment.History.ReplacedMs);
             if (data != assignment.Rollback)
             {
                 Put(draft, assignment, assignment with { Rollback = data }, "instance.data_rollback");
@@ -66,7 +66,7 @@ internal static class DataRollbackDrafts
 
         foreach (var home in state.Running.LeftHomes.Values.Where(item => item.Instance.Component == target.Component))
         {
-            var data = Marked(home.Rollback, home.Rollback.DataVersion);
+            var data = Marked(home.Rollback, home.Rollback.DataVersion, home.History.ReplacedMs);
             if (data != home.Rollback)
             {
                 draft.Put(Tables.LeftHomes, home with { Rollback = data });
@@ -75,7 +75,7 @@ internal static class DataRollbackDrafts
 
         return moments.Min();
 
-        RollbackData Marked(RollbackData data, long dataVersion)
+        RollbackData Marked(RollbackData data, long dataVersion, long replacedMs)
         {
             // If only the checks have failed, the program that wrote the data keeps running.
             var isSameProgram = isAutomatic && DataRollbacks.RunsSame(state, dataVersion, target.Spec);
@@ -84,8 +84,10 @@ internal static class DataRollbackDrafts
                 return data;
             }
 
-            // A copy that has come back once is from before an earlier update.
-            return data with { ReturnTo = target.Version, Copy = data.Copy is { ReturnedMs: 0 } ? data.Copy : null };
+            // A copy that has come back once is from before an earlier update. Data that a person has replaced since the copy
+            // is not overwritten automatically.
+            var isUsable = data.Copy is { ReturnedMs: 0 } copy && !(isAutomatic && replacedMs > copy.MomentMs);
+            return data with { ReturnTo = target.Version, Copy = isUsable ? data.Copy : null };
         }
     }
 

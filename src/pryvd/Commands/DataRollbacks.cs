@@ -71,6 +71,10 @@ public static class DataRollbacks
     public static bool AwaitsCopy(Component component, Assignment assignment) =>
         assignment.Rollback is { DataVersion: > 0, ReturnTo: 0 } && assignment.SpecVersion == component.Version;
 
+    /// <summary>Whether the kept copy was made for this version, and the data has not been replaced since.</summary>
+    public static bool IsCopyFor(Assignment assignment, long version, KeptCopy? kept) =>
+        kept?.Version == version && kept.MomentMs >= assignment.History.ReplacedMs;
+
     /// <summary>
     /// Whether the standby must catch up before the instance stops for an update. The copy after the stop is then short, and
     /// the standby node is known to work.

@@ -55,10 +55,13 @@ internal static partial class DecideCommand
         return isKeeper ? null : NotTaking(draft, id, decidedFrom);
     }
 
-    private static string? Replace(Draft draft, Decision decision, Assignment old)
+    private static string? Replace(Draft draft, Decision decision, Assignment old, long job)
     {
         var history = old.History with { Lineage = draft.Index.Value, ReplacedMs = draft.TimeMs };
-        draft.Change(old, WithReason(old with { History = history }, decision), "instance.data_replaced");
+
+        // Data that a person adopts or forgets is not overwritten by a pending rollback. A restore job reports that itself.
+        var rollback = job == 0 ? old.Rollback with { ReturnTo = 0 } : old.Rollback;
+        draft.Change(old, WithReason(old with { History = history, Rollback = rollback }, decision), "instance.data_replaced");
         return null;
     }
 

@@ -90,7 +90,7 @@ internal static partial class DecideCommand
             (JobDecision.DataReturned, { } wanted, { } held) when job > 0 && DataRollbacks.AreRecorded(draft.State) =>
                 DataRollbackDrafts.RecordReturn(draft, wanted, held),
             (StandbyReadyAction, _, { } held) when DataHistories.AreRecorded(draft) => FinishHandover(draft, decision, held),
-            (JobDecision.Replace, _, { } held) when DataHistories.AreRecorded(draft) => Replace(draft, decision, held),
+            (JobDecision.Replace, _, { } held) when DataHistories.AreRecorded(draft) => Replace(draft, decision, held, job),
             ("place" or "update" or "start" or "stop" or "remove", _, _) => $"{instance} has no assignment, or its component is gone",
             _ => $"'{Clip.To(decision.Action, 32)}' is no action; it is place, update, stop, start or remove",
         };

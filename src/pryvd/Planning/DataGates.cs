@@ -23,9 +23,9 @@ internal static class DataGates
 
             // A job may still replace the data, and the copy would then be outdated.
             var copy = draft.Input.View.Find(node)?.Standbys.GetValueOrDefault(item.Instance)?.Kept;
-            if (copy?.Version == assignment.SpecVersion && !JobRules.Held(draft.Input.State).ContainsKey(item.Instance))
+            if (DataRollbacks.IsCopyFor(assignment, assignment.SpecVersion, copy) && !JobRules.Held(draft.Input.State).ContainsKey(item.Instance))
             {
-                draft.RecordCopy(item, node, copy.MomentMs);
+                draft.RecordCopy(item, node, copy!.MomentMs);
             }
         }
     }

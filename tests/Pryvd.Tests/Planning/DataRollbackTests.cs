@@ -180,6 +180,19 @@ public sealed class DataRollbackTests
     }
 
     [Fact]
+    public void An_automatic_rollback_does_not_overwrite_data_that_a_person_has_replaced()
+    {
+        Apply("new");
+        Until(() => _data[Db].Contains("new"));
+        Commit(MakeRunning.Decide(MakeRunning.Decision(_records, JobDecision.Replace, "db", 0)));
+        _crashing.Add("new");
+        Until(() => Component.Update.Failed > 0);
+
+        Assert.Empty(DataReturns.Due(State, Input().StandbyOf, NowMs));
+        Assert.True(Planner.Plan(Input()).Waits.Single(wait => wait.Instance == Db).NeedsPerson);
+    }
+
+    [Fact]
     public void The_old_version_returns_by_itself_if_no_copy_can_be_made()
     {
         _copiesFail = true;

@@ -41,6 +41,7 @@ public static class DataReturns
         }
 
         return reported?.Kept is { } kept && kept.Version > assignment.Rollback.ReturnTo
+            && (assignment.Rollback.ReturnTo == 0 || kept.MomentMs >= assignment.History.ReplacedMs)
             ? (assignment.Standby ?? assignment.Node, kept.MomentMs)
             : null;
     }
@@ -50,7 +51,7 @@ public static class DataReturns
     {
         if (CopyOf(assignment, reported) is not { } copy)
         {
-            return "there is no copy from before the update";
+            return "there is no copy from before the update, or the data has been replaced since";
         }
 
         var node = state.Nodes.Find(copy.Node);

@@ -38,7 +38,7 @@ public static class StandbySchedule
     public static long? VersionToKeep(ClusterState state, Assignment assignment, KeptCopy? kept)
     {
         if (state.Running.Components.GetValueOrDefault(assignment.Instance.Component) is not { } component
-            || kept?.Version == component.Version)
+            || DataRollbacks.IsCopyFor(assignment, component.Version, kept))
         {
             return null;
         }
