@@ -65,7 +65,7 @@ internal static class DataRollbackPlans
         var isUnusable = assignment.Rollback.Copy is { } recorded
             && (DataRollbacks.IsTooNew(input.State, target, recorded)
                 || !CopyPolicy.NeedsPreUpdateCopy(input.State, assignment.Instance, recorded.Node, input.TimeMs));
-        if (isUnusable || DataReturns.CopyOf(marked, input.StandbyOf(assignment)) is not { } copy)
+        if (isUnusable || DataReturns.CopyOf(input.State, marked, input.StandbyOf(assignment)) is not { } copy)
         {
             throw Errors.Conflict(
                 $"No copy of the data that {assignment.Instance} had in version {target.Version} is kept. Nothing was changed. "

@@ -62,7 +62,7 @@ public sealed record ClusterView
     /// </summary>
     public bool IsStopped(Assignment assignment, InstanceStatus? status) =>
         !assignment.Wanted
-        && (status is null || status.State == InstanceState.Stopped)
+        && (status is null or { State: InstanceState.Stopped } || (status.State == InstanceState.DataLost && assignment.Rollback.BlocksStart))
         && Find(assignment.Node) is { } node
         && node.Applied >= Math.Max(assignment.Changed.Value, status?.Changed.Value ?? 0)
         && !node.IsPartial

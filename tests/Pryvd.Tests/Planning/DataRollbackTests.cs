@@ -190,6 +190,7 @@ public sealed class DataRollbackTests
 
         Assert.Empty(DataReturns.Due(State, Input().StandbyOf, NowMs));
         Assert.True(Planner.Plan(Input()).Waits.Single(wait => wait.Instance == Db).NeedsPerson);
+        Assert.Equal(UpdateStanding.Halted, UpdateStory.Of(State, Component).Standing);
     }
 
     [Fact]

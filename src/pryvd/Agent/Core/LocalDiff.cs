@@ -66,6 +66,7 @@ public static class LocalDiff
     {
         { Order: null } => Leave(facts),
         { Starting: not null } => LocalStep.Wait,
+        { Order: { Wanted: false, Rollback.DataVersion: > 0 }, Alive.Count: 0 } => AwaitCopy(facts, nowMs),
         { Order.Wanted: false } => Halt(facts),
         { Alive.Count: > 1 } => StopOldest(facts with { Alive = facts.Alive.RemoveAt(facts.Alive.Count - 1) }),
         { Current: { } run } => Keep(facts, run, version, mark, nowMs),
@@ -80,6 +81,24 @@ public static class LocalDiff
     /// <summary>Data that a job has brought for it becomes the home at once. If the instance is removed before it ever starts here, it is looked for where its home is.</summary>
     private static LocalStep Halt(InstanceFacts facts) => facts.Alive.Count > 0 ? StopOldest(facts)
         : LocalStep.Say(InstanceState.Stopped, "").With(facts is { Order: { HomeJob: > 0, Spec.KeepsData: true }, Folder.Stage: FolderStage.Unknown } ? LocalAction.MakeFolder : LocalAction.None);
+
+    /// <summary>
+    /// The instance is stopped until its data has been copied. That never happens if the data is lost, so the folder is checked
+    /// as before a start.
+    /// </summary>
+    private static LocalStep AwaitCopy(InstanceFacts facts, long nowMs)
+    {
+        var stopped = LocalStep.Say(InstanceState.Stopped, "");
+        var unchanged = facts.Status is { State: InstanceState.DataLost } ? LocalStep.Wait : stopped;
+        return facts.Folder switch
+        {
+            { Stage: FolderStage.Ready, LookAtMs: > 0 } => stopped,
+            { Stage: FolderStage.Making } => unchanged,
+            { Stage: FolderStage.DataLost } lost when nowMs < lost.LookAtMs => LocalStep.Say(InstanceState.DataLost, lost.Reason, lost.LookAtMs),
+            { Stage: FolderStage.Failed } failed when nowMs < failed.LookAtMs => stopped with { WakeAtMs = failed.LookAtMs },
+            _ => unchanged.With(LocalAction.MakeFolder),
+        };
+    }
 
     private static LocalStep StopOldest(InstanceFacts facts) => facts.Alive.FirstOrDefault(r => !facts.Asked.Contains(r.Run)) is { } run
         ? LocalStep.Wait with { Action = LocalAction.Stop, Run = run.Run }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Pryvd.Model.Jobs;
 
 namespace Pryvd.Model.Components;
 
@@ -36,6 +37,13 @@ public sealed record UpdateStory(UpdateStanding Standing, string Detail)
         }
 
         var running = state.Running;
+        var obstacle = running.Assignments.Of(component.Name).Where(held => component.Spec.Has(held.Instance))
+            .Select(held => DataObstacle(state, component, held)).FirstOrDefault(text => text is not null);
+        if (obstacle is not null)
+        {
+            return new UpdateStory(UpdateStanding.Halted, obstacle);
+        }
+
         var wanted = running.Assignments.Of(component.Name).Where(held => held.Wanted && component.Spec.Has(held.Instance)).ToList();
         var updated = wanted.Where(held => held.RunVersion == component.RunVersion).ToList();
 
@@ -65,6 +73,40 @@ public sealed record UpdateStory(UpdateStanding Standing, string Detail)
             : failed.Length > 0 ? new UpdateStory(UpdateStanding.RollingBack, failed)
             : IsWaiting(running, component, updated, wanted.Count) ? new UpdateStory(UpdateStanding.Waiting, $"{updated[0].Instance} runs well with version {component.Version}; 'pryvd component promote {component.Name}' goes on, 'pryvd component rollback {component.Name}' goes back")
             : new UpdateStory(UpdateStanding.Updating, $"{Count(updated, wanted)} the new version");
+    }
+
+    /// <summary>Why the data of an instance cannot be copied or rolled back without a person; null if nothing is in the way.</summary>
+    private static string? DataObstacle(ClusterState state, Component component, Assignment assignment)
+    {
+        var data = assignment.Rollback;
+        if (!data.BlocksStart)
+        {
+            return null;
+        }
+
+        var subject = $"instance/{assignment.Instance}";
+        var lastJob = state.Jobs.Values.LastOrDefault(job => job.Subjects.Contains(subject));
+        if (lastJob is { IsOpen: true })
+        {
+            return null;
+        }
+
+        var waive = $"'pryvd component rollback {component.Name} --to {component.Version}'";
+        if (data.ReturnTo > 0)
+        {
+            var isReachable = data.Copy is { } copy && state.Nodes.Find(copy.Node) is { IsGone: false, IsSilent: false };
+            var hasFailed = lastJob is { State: JobState.Failed or JobState.Cancelled } && lastJob.Changed > component.Changed;
+            return isReachable && !hasFailed ? null
+                : $"{assignment.Instance} cannot get its data from before the update. "
+                    + $"'pryvd backup restore {assignment.Instance}' uses a backup instead, and {waive} continues with the newer data";
+        }
+
+        // During a trial, the deadline ends the wait with a rollback.
+        var isLate = state.TimeMs - state.PastMs(assignment.GivenMs) > component.Spec.Updating.DeadlineMs;
+        var isAlone = !state.Nodes.Living.Any(node => node.Id != assignment.Node && !node.IsSilent && node.Role != NodeRole.Witness);
+        return assignment.SpecVersion == component.Version && !WillGoBack(state.Running, component) && (isLate || isAlone)
+            ? $"{assignment.Instance} is stopped because no other node has copied its data for the update. {waive} starts it without a copy"
+            : null;
     }
 
     /// <summary>Null when no instance is to restart, or only such on nodes that are away.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -87,7 +88,7 @@ public static class RestoreJob
         var name = NodeOf(input, held);
         if (job.Work is not { } work)
         {
-            var kept = DataReturns.CopyOf(held, input.StandbyOf(held));
+            var kept = DataReturns.CopyOf(input.State, held, input.StandbyOf(held));
             if (job[Copy] == Kept && (kept?.Node ?? held.Standby) is { } keeper && !input.Hears(keeper))
             {
                 return input.Waited > ShortPatience ? StepResult.TakeBack($"the node that keeps the standby of {held.Instance} does not answer, and may have {NameOf(job)}") : StepResult.Wait($"looks for {NameOf(job)} of {held.Instance}");
@@ -175,6 +176,12 @@ public static class RestoreJob
         if (input.State.Running.Components[held.Instance.Component].Stopped)
         {
             return StepResult.Done() with { Job = job.With(Result, $"{held.Instance} has the data of {NameOf(job)} and is stopped, as before; {former}") };
+        }
+
+        if (!held.Wanted && (held.Rollback.ReturnTo > 0 || DataRollbacks.AwaitsCopy(input.State.Running.Components[held.Instance.Component], held)))
+        {
+            var result = $"{held.Instance} has the data of {NameOf(job)} and starts when its update or rollback allows it; {former}";
+            return StepResult.Done() with { Job = job.With(Result, result) };
         }
 
         if (!input.Hears(held.Node))

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
@@ -24,7 +25,7 @@ public static class DataReturns
     /// <param name="copy">What its standby is like.</param>
     public static bool IsDue(ClusterState state, Component component, Assignment held, StandbyCopy? copy) =>
         held.Rollback == RollbackData.None && component.Update.Failed is > 0 and var failed && held is { Wanted: true, Spec.Updating.BringsDataBack: true } && held.SpecVersion == failed
-        && copy?.Kept is { } kept && kept.Version <= failed && state.Running.Versions.Find(component.Name, kept.Version) is not { Fate: VersionFate.Ran }
+        && copy?.Kept is { } kept && (DataRollbacks.AreRecorded(state) ? kept.Version == failed : kept.Version <= failed) && state.Running.Versions.Find(component.Name, kept.Version) is not { Fate: VersionFate.Ran }
         && !JobsOf(state, held).Any(job => job[Failed] == Text(failed) && job.State is JobState.Done or JobState.Cancelled);
 
     /// <summary>The jobs that begin now.</summary>
@@ -33,15 +34,14 @@ public static class DataReturns
 
     /// <summary>The node and time of the copy from before the update; null if none is known.</summary>
     /// <param name="reported">What nodes report. It is used for a copy that was made while a node had 0.4.</param>
-    public static (NodeId Node, long MomentMs)? CopyOf(Assignment assignment, StandbyCopy? reported)
+    public static (NodeId Node, long MomentMs)? CopyOf(ClusterState state, Assignment assignment, StandbyCopy? reported)
     {
         if (assignment.Rollback.Copy is { } copy)
         {
             return copy.FirstVersion > assignment.Rollback.ReturnTo ? (copy.Node, copy.MomentMs) : null;
         }
 
-        return reported?.Kept is { } kept && kept.Version > assignment.Rollback.ReturnTo
-            && (assignment.Rollback.ReturnTo == 0 || kept.MomentMs >= assignment.History.ReplacedMs)
+        return reported?.Kept is { } kept && (assignment.Rollback.ReturnTo == 0 || IsUnrecordedCopy(state, assignment, kept))
             ? (assignment.Standby ?? assignment.Node, kept.MomentMs)
             : null;
     }
@@ -49,7 +49,7 @@ public static class DataReturns
     /// <summary>Why the copy cannot be brought back now; null if it can.</summary>
     public static string? Obstacle(ClusterState state, Assignment assignment, StandbyCopy? reported)
     {
-        if (CopyOf(assignment, reported) is not { } copy)
+        if (CopyOf(state, assignment, reported) is not { } copy)
         {
             return "there is no copy from before the update, or the data has been replaced since";
         }
@@ -62,6 +62,16 @@ public static class DataReturns
     public static Job? LastFailure(ClusterState state, Component component, Assignment assignment) =>
         JobsOf(state, assignment).LastOrDefault() is { State: JobState.Failed or JobState.Cancelled } job
         && job[ForVersion] == Text(component.Version) ? job : null;
+
+    /// <summary>
+    /// Until 0.6: whether a reported copy lies exactly between the version that comes back and the one that wrote the data. A
+    /// node may also report a copy from before some earlier update.
+    /// </summary>
+    private static bool IsUnrecordedCopy(ClusterState state, Assignment assignment, KeptCopy kept) =>
+        kept.Version == DataRollbacks.DataVersionOf(assignment)
+        && kept.MomentMs >= assignment.History.ReplacedMs
+        && state.Running.Versions.Find(assignment.Instance.Component, assignment.Rollback.ReturnTo) is { } target
+        && DataRollbacks.RunsSame(state, kept.Version - 1, target.Spec);
 
     private static IEnumerable<Job> RecordedDue(ClusterState state, Func<Assignment, StandbyCopy?> copyOf, long nowMs)
     {
