@@ -1,4 +1,4 @@
-# One command each; CI runs the same ones.
+# Each task is one target. CI runs the same targets.
 CONFIGURATION ?= Release
 SEED ?=
 SEEDS ?= 500
@@ -14,52 +14,53 @@ RUNTIME ?= $(if $(filter Darwin,$(shell uname -s)),osx,linux)-$(if $(filter aarc
 build:
 	dotnet build Pryvd.sln --nologo -v quiet -c $(CONFIGURATION)
 
-# Three daemons and the example services on this machine, until Ctrl-C. Builds only what that takes, without the analyzers.
+# Runs three daemons and the example services on this machine until Ctrl-C. Builds only the projects needed, without analyzers.
 # make dev ARGS="--nodes 5"
 dev: dev-parts
 	@exec src/pryvd/bin/$(CONFIGURATION)/net10.0/pryvd dev $(ARGS)
 
 dev-parts:
-	@echo "Building the daemon and its examples; the first time takes a minute or two."
+	@echo "Building the daemon and the examples. The first build takes a minute or two."
 	@for project in src/pryvd examples/core examples/registry; do \
 	  echo "  $$project"; dotnet build $$project --nologo -v quiet -clp:ErrorsOnly -c $(CONFIGURATION) -p:RunAnalyzers=false || exit 1; \
 	done
 
-# The dashboard as README.md shows it: a browser takes the picture of such a cluster.
+# Takes the screenshot of the dashboard for README.md, using a browser and a development cluster.
 picture: dev-parts
 	dotnet run tests/picture.cs -- src/pryvd/bin/$(CONFIGURATION)/net10.0/pryvd docs/dashboard.png
 
-# Where packages do not fit. make install PREFIX=/usr DESTDIR=/tmp/tree
+# Installs without a package: make install PREFIX=/usr DESTDIR=/tmp/tree
 install: publish
 	packaging/install.sh $(OUT)/publish/pryvd $(or $(PREFIX),/usr/local) $(DESTDIR)
 
-# What packages ship and the benchmark measures: $(OUT)/publish/pryvd, one file that needs no runtime installed.
-# Images that another way of compiling left behind would make a program that aborts.
+# Builds $(OUT)/publish/pryvd, the self-contained executable that the packages ship and the benchmark measures.
+# Stale ReadyToRun images from a build with other options would make the program abort, so they are deleted first.
 publish:
 	rm -rf src/pryvd/obj/Release/net10.0/$(RUNTIME)/R2R
 	dotnet publish src/pryvd --nologo -v quiet -c Release -r $(RUNTIME) -o $(OUT)/$(TO) \
 	  -p:Version=$$(packaging/version.sh program) -p:IncludeSourceRevisionInInformationalVersion=false -p:ContinuousIntegrationBuild=true $(PUBLISH)
 
-# The command line alone, for machines that can have no daemon: $(OUT)/client/RUNTIME/pryvd, one file that needs no runtime installed.
+# Builds only the client, $(OUT)/client/RUNTIME/pryvd, as a self-contained executable for machines that cannot run the daemon.
 # make client RUNTIME=osx-arm64, or osx-x64, win-x64, win-arm64, linux-x64, linux-arm64
 client: TO = client/$(RUNTIME)
 client: publish
 
-# $(OUT)/pryvd_VERSION_ARCH.deb and $(OUT)/pryvd-VERSION.ARCH.rpm, from one staged tree.
+# Builds $(OUT)/pryvd_VERSION_ARCH.deb and $(OUT)/pryvd-VERSION.ARCH.rpm from the same staged tree.
 deb: dpkg-deb publish
 	packaging/deb/build.sh $(OUT)/publish/pryvd $(OUT)
 
 rpm: rpmbuild publish
 	packaging/rpm/build.sh $(OUT)/publish/pryvd $(OUT)
 
-# Asked for first: publishing takes minutes.
+# The packaging tools are checked first, because publishing takes minutes.
 dpkg-deb:
 	@command -v $@ >/dev/null || { echo "$@ is missing: 'dnf install dpkg' or 'apt-get install dpkg'" >&2; exit 1; }
 
 rpmbuild:
 	@command -v $@ >/dev/null || { echo "$@ is missing: 'apt-get install rpm' or 'dnf install rpm-build'" >&2; exit 1; }
 
-# Two builds of both packages, which the tests below take; the older one is not compiled ahead of time, which takes a minute. MADE=1: they are there already.
+# Builds an old and a new version of both packages for the tests below. The old version skips ahead-of-time compilation, which
+# takes a minute. MADE=1 reuses existing packages.
 packages:
 ifndef MADE
 	sh tests/machines/install.sh
@@ -68,137 +69,152 @@ ifndef MADE
 	$(MAKE) --no-print-directory deb rpm OUT=$(MACHINES)/new
 endif
 
-# What is in the packages. make test-rest runs it, too, where it can install what that takes.
+# Checks the contents of the packages. make test-rest also runs this target if it can install the required tools.
 packages-test: packages
 	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_packages
 
-# Booted machines with systemd as PID 1: install, grow, upgrade, lose power, purge, and the commands of docs/first-day.md, operating.md and recovery.md. Takes root; installs what it needs.
+# Tests on booted machines with systemd as PID 1: installation, adding nodes, upgrade, power loss, purge, and the commands in the
+# manual. Requires root and installs its dependencies.
 # make e2e-machines ONLY=Upgrading
 e2e-machines: packages $(if $(MADE),,build)
 	bash tests/machines/machine.sh tree $(abspath $(MACHINES))/tree
 	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_machines$(addprefix .,$(ONLY))
 
-# Services, logs, backups, temporary files and small files fill the disks of booted machines while clients write. Takes root.
+# Fills the disks of booted machines with service data, logs, backups, temporary files and small files while clients write.
+# Requires root.
 e2e-disks: packages
 	bash tests/machines/machine.sh tree $(abspath $(MACHINES))/tree
 	cd tests/machines && PRYVD_MACHINES=$(abspath $(MACHINES)) /usr/bin/python3 run.py $(NUMBERS) test_disks
 
-# The same commit, built in another folder, gives the same bytes. Builds once more than packages does.
+# Checks that the same commit produces identical bytes when built in another directory. This needs one additional build.
 reproducible: deb
 	rm -rf $(OUT)/again && git clone -q . $(OUT)/again
 	cd $(OUT)/again && PRYVD_VERSION=$$(../../packaging/version.sh) $(MAKE) --no-print-directory deb OUT=made
 	cmp $(OUT)/pryvd_$$(packaging/version.sh)-1_*.deb $(OUT)/again/made/*.deb
 
-# Outside clients and servers that tests talk to; only root on Debian can install them, others skip those tests.
+# Installs the third-party clients and servers that tests use. Requires root on Debian; elsewhere those tests are skipped.
 needs:
 	@if [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null; then bash tests/install-clients.sh && bash tests/install-lab.sh; \
-	else echo "not root on Debian: tests that need outside clients are skipped with the reason"; fi
+	else echo "Not running as root on Debian: tests that need missing third-party programs will be skipped."; fi
 
-# Unit, property and scenario tests, the simulator, and one story with three real daemons: under ten minutes on two processors.
+# Runs unit, property and scenario tests, the simulator, and one end-to-end test with three real daemons. Takes under ten minutes
+# on two processors.
 test: build
 	bash tests/run.sh $(CONFIGURATION) quick
 
-# All others: containers, planted bugs, backups, and real daemons and machines that fail in every way.
+# Runs all other tests: containers, planted bugs (mutation tests), backups, and fault injection on real daemons and machines.
 test-rest: needs build
 	bash tests/run.sh $(CONFIGURATION) rest
 
-# make sim            runs $(SEEDS) clusters
-# make sim SEED=42    replays one with a readable trace
+# make sim            simulates $(SEEDS) clusters
+# make sim SEED=42    replays one seed with a readable trace
 sim: build
 	SIM_SEEDS=$(SEEDS) SIM_SEED=$(SEED) $(TEST) tests/Simulation $(if $(SEED),--logger "console;verbosity=detailed")
 
 e2e: build
 	$(TEST) tests/EndToEnd --filter "Category!=Observers30&Length!=Long" --logger "console;verbosity=normal"
 
-# Components on nodes that are cut off, killed, stopped and silent, in network namespaces (root); make e2e runs a short selection. Times are printed as MEASURED.
+# Tests components on nodes that are partitioned, killed, stopped or unresponsive, in network namespaces. Requires root. make e2e
+# runs a short subset. Timings are printed as MEASURED lines.
 e2e-net: build needs
 	bash -o pipefail -c '$(TEST) tests/EndToEnd --filter "Category=Net" --logger "console;verbosity=detailed" | grep -E -A3 "^ *(Passed|Failed|Skipped|MEASURED|Total|Error Message)"'
 
-# Three nodes get a new version under 200 requests a second through nginx; the time is printed as MEASURED.
+# Updates a component on three nodes while nginx forwards 200 requests per second. The duration is printed as a MEASURED line.
 e2e-update: build needs
 	bash -o pipefail -c '$(TEST) tests/EndToEnd --filter "FullyQualifiedName~UpdateUnderLoadTests" --logger "console;verbosity=detailed" | grep -E -A3 "^ *(Passed|Failed|Skipped|MEASURED|Total|Error Message)"'
 
-# The example that brings HTTPS, in network namespaces (root): certificates of a test authority, while nodes die and 100 requests a second come in; an instance that moves; applications of ten kinds, each with a client of its own. Times are printed as MEASURED.
+# Tests the HTTPS example in network namespaces: certificates from a test CA while nodes fail under 100 requests per second, a
+# moving instance, and ten kinds of application, each with its own client. Requires root. Timings are printed as MEASURED lines.
 e2e-https: build needs
 	apt-get install -y -q --no-install-recommends lego pebble etcd-server etcd-client docker-registry skopeo git python3-radicale python3-websockets
 	bash -o pipefail -c '$(TEST) tests/EndToEnd --filter "FullyQualifiedName~HttpsTests|FullyQualifiedName~DoorTests" --logger "console;verbosity=detailed" | grep -E -A3 "^ *(Passed|Failed|Skipped|MEASURED|Total|Error Message)"'
 
-# A thousand instances are started, updated and deleted on one node, beside three that run on leases and answer requests; times are printed as MEASURED. make e2e-many MANY=300
+# Starts, updates and deletes 1,000 instances on one node while three other instances hold leases and serve requests. Timings are
+# printed as MEASURED lines.
+# make e2e-many MANY=300
 e2e-many: build
 	MANY=$(or $(MANY),1000) bash -o pipefail -c '$(TEST) tests/EndToEnd --filter "FullyQualifiedName~ManyInstancesTests" --logger "console;verbosity=detailed" | grep -E -A3 "^ *(Passed|Failed|Skipped|MEASURED|Total|Error Message)"'
 
-# Three nodes of the former release are upgraded under load, with nodes killed and one taken back; each seed has its own order. Then every command of that release is tried in a cluster of both versions. make e2e-upgrade SEEDS=20
+# Upgrades three nodes from the previous release under load, killing nodes and downgrading one; the seed determines the order.
+# Then runs every command of that release against a mixed-version cluster.
+# make e2e-upgrade SEEDS=20
 e2e-upgrade: build
 	tests/releases.sh $(OUT)/releases
 	bash -o pipefail -c 'PRYVD_RELEASES=$(abspath $(OUT))/releases UPGRADE_SEED=$(or $(SEED),1) UPGRADE_SEEDS=$(if $(filter command line,$(origin SEEDS)),$(SEEDS),1) \
 	  $(TEST) tests/EndToEnd --filter "FullyQualifiedName~Components.UpgradeTests" --logger "console;verbosity=detailed" | grep -E -A3 "^ *(Passed|Failed|Skipped|UPGRADED|Total|Error Message)"'
 
-# A user of the example core moves while a program writes; source, target and leader lose their power at each step.
+# Moves a user of the example core while a client writes. The source, the target and the leader lose power at each step.
 e2e-users: build
 	$(TEST) tests/EndToEnd --filter "FullyQualifiedName~UserMoveTests" --logger "console;verbosity=detailed"
 
-# A program changes a home at random while it is copied to another node, or for a backup: 200 times, or once with SEED.
+# Modifies a home at random while it is copied to another node or for a backup. Runs 200 seeds, or one with SEED.
 e2e-trees: build needs
 	TREE_SEED=$(or $(SEED),1) TREE_SEEDS=$(if $(SEED),1,200) $(TEST) tests/Pryvd.Tests --filter "FullyQualifiedName~ChangingTreeTests|FullyQualifiedName~TreeCopyTests" --logger "console;verbosity=normal"
 
-# Source, target, leader and guard are killed at each step of the rounds of a standby, under writes; 28 seeds are each of them at each step. Without SEED also what standbys are for: machines that are gone, and updates that are taken back with their data. make e2e-standby SEEDS=300, or SEED=17 for one.
+# Kills the source, target, leader or guard at each step of a standby refresh, under writes; 28 seeds cover every combination.
+# Without SEED it also tests recovery from lost machines and updates that are rolled back with their data.
+# make e2e-standby SEEDS=300, or SEED=17 for one seed
 e2e-standby: build needs
 	STANDBY_SEED=$(or $(SEED),0) STANDBY_SEEDS=$(if $(SEED),1,$(SEEDS)) $(TEST) tests/EndToEnd --filter "FullyQualifiedName~StandbyFaultTests$(if $(SEED),,|FullyQualifiedName~Components.StandbyTests)" --logger "console;verbosity=detailed"
 
-# Three daemons tell people what is wrong while their leaders are killed and the receiver is away: about five minutes.
+# Tests that three daemons deliver notifications while leaders are killed and the receiver is down. Takes about five minutes.
 e2e-messages: build
 	$(TEST) tests/EndToEnd --filter "FullyQualifiedName~MessageTests" --logger "console;verbosity=detailed"
 
-# Backups of instances, users, containers, replicas and a whole installation.
+# Tests backups of instances, users, containers, replicas and a whole installation.
 e2e-backups: build needs
 	$(TEST) tests/EndToEnd --filter "requirement=S5" --logger "console;verbosity=detailed"
 
-# The tests of containers on docker; CI runs them on podman. Takes root, and installs no docker: the programs of Debian's packages lie in $(OUT)/docker.
+# Runs the container tests on docker; CI runs them on podman. Requires root. Debian's docker packages are unpacked into
+# $(OUT)/docker, not installed.
 e2e-docker: build needs
 	tests/docker.sh $(OUT)/docker
 	PRYVD_DOCKER=$(abspath $(OUT))/docker $(TEST) tests/Pryvd.Tests --filter "Category=Containers" --logger "console;verbosity=normal"
 	PRYVD_DOCKER=$(abspath $(OUT))/docker unshare --net sh -c 'ip link set lo up && $(TEST) tests/EndToEnd --filter "FullyQualifiedName~Components.ContainerTests|FullyQualifiedName~Components.PartsTests" --logger "console;verbosity=normal"'
 
-# A compose project becomes one instance, which moves while a client writes; another one is taken over while it runs.
+# Imports a compose project as one instance and moves it while a client writes. Also takes over a running project.
 e2e-parts: build needs
 	$(TEST) tests/EndToEnd --filter "FullyQualifiedName~Components.PartsTests|FullyQualifiedName~Components.TakeOverTests|FullyQualifiedName~Components.ProjectChangesTests" --logger "console;verbosity=detailed"
 
-# Two datacenters: what a user writes in one is on no disk of the other, whatever moves it, and gone when the user is erased.
+# Tests data residency with two datacenters: no move puts a user's data on a disk of the other datacenter, and erasing the user
+# deletes the data.
 e2e-places: build needs
 	$(TEST) tests/EndToEnd --filter "FullyQualifiedName~PlaceTests" --logger "console;verbosity=detailed"
 
-# PostgreSQL and Redis with replicas: a node dies under writes, a backup is restored.
+# Tests replicated PostgreSQL and Redis: a node fails under writes, and a backup is restored.
 e2e-databases: build needs
 	$(TEST) tests/EndToEnd --filter "FullyQualifiedName~Components.ReplicaTests" --logger "console;verbosity=detailed"
 
-# The real Pryv.io on three machines, as examples/pryv.io installs it: grown, changed, and moved while people write, and restored after a machine is lost.
-# The product is no part of this project: make e2e-pryv PRYV_CORE=core.tar.gz, which examples/pryv.io/README.md makes.
+# Installs Pryv.io on three machines from examples/pryv.io. Adds a core, changes the configuration and moves a user while clients
+# write, then restores a lost machine.
+# Pryv.io is not part of this project. examples/pryv.io/README.md describes how to build the archive.
+# make e2e-pryv PRYV_CORE=core.tar.gz
 e2e-pryv: pryv-core build needs
 	PRYV_CORE=$(abspath $(PRYV_CORE)) bash -o pipefail -c '$(TEST) tests/EndToEnd --filter "FullyQualifiedName~PryvTests" --logger "console;verbosity=detailed" | grep -E -A3 "^ *(Passed|Failed|Skipped|MEASURED|Total|Error Message)"'
 
 .PHONY: pryv-core
 pryv-core:
-	@test -f "$(PRYV_CORE)" || { echo "There is no Pryv.io at '$(PRYV_CORE)': make e2e-pryv PRYV_CORE=core.tar.gz, with the archive that examples/pryv.io/README.md makes" >&2; exit 1; }
+	@test -f "$(PRYV_CORE)" || { echo "No Pryv.io archive at '$(PRYV_CORE)'. Build it as described in examples/pryv.io/README.md, then run: make e2e-pryv PRYV_CORE=core.tar.gz" >&2; exit 1; }
 
-# Thirty real daemons, 27 of them observers; about 4 GB of memory.
+# Runs 30 real daemons, 27 of them observers. Needs about 4 GB of memory.
 observers: build
 	$(TEST) tests/EndToEnd --filter "Category=Observers30" --logger "console;verbosity=detailed"
 
-# A random schedule of faults on real daemons, judged by the simulator's checker.
+# Injects random faults into real daemons and verifies the history with the simulator's checker.
 chaos: build
 	CHAOS_SEED=$(SEED) CHAOS_MINUTES=$(or $(MINUTES),5) $(TEST) tests/EndToEnd --filter "FullyQualifiedName~Chaos" --logger "console;verbosity=detailed"
 
-# Hostile bytes at every entry, MINUTES for each (1 unless said); SEED runs one again.
+# Fuzzes every input for MINUTES each (default 1). SEED replays one run.
 fuzz: build
 	for tests in Pryv.Consensus.Tests Pryvd.Tests; do \
 	  FUZZ_SEED=$(SEED) FUZZ_SECONDS=$$(( $(or $(MINUTES),1) * 60 )) $(TEST) tests/$$tests --filter Category=Fuzz || exit 1; \
 	done
 
-# Simulated clusters until told to stop, a hundred thousand seeds at a time.
+# Simulates clusters until interrupted, in batches of 100,000 seeds.
 sim-long: build
 	first=1; while SIM_FIRST=$$first SIM_SEEDS=100000 $(TEST) tests/Simulation --filter FullyQualifiedName~Clusters_keep; do first=$$((first + 100000)); done
 
-# pryvd beside etcd in one run; make bench ARGS="--pairs 1 --only write-64"
+# Benchmarks pryvd and etcd in the same run: make bench ARGS="--pairs 1 --only write-64"
 bench: publish
 	@if [ "$$(id -u)" = 0 ]; then bash tests/install-etcd.sh; fi
 	dotnet run -c Release --project tests/Benchmarks -- $(ARGS)

@@ -1,5 +1,6 @@
 #!/bin/sh
-# install.sh BINARY PREFIX [DESTDIR]: what the packages install, for those who build from a clone. PREFIX is where they have /usr; configuration that is there stays.
+# install.sh BINARY PREFIX [DESTDIR]: installs the same files as the packages, for builds from source. PREFIX replaces /usr. An
+# existing configuration is kept.
 set -eu
 binary=$1 prefix=${2%/} root=${3:-}
 here=$(cd "$(dirname "$0")" && pwd)
@@ -9,7 +10,7 @@ trap 'rm -rf "$work"' EXIT
 "$here/stage.sh" "$binary" "$work/stage"
 sed -i "s#/usr/bin/pryvd#$prefix/bin/pryvd#" "$work"/stage/usr/lib/systemd/system/*.service
 mkdir -p "$root$prefix" "$root/etc/pryvd"
-# A program that runs is replaced, not written to.
+# A running executable cannot be overwritten, so remove it first.
 cp -R --remove-destination "$work/stage/usr/." "$root$prefix/"
 cp -n "$work/stage/etc/pryvd/pryvd.yaml" "$root/etc/pryvd/"
 echo "Installed. To start it: systemd-sysusers && systemd-tmpfiles --create; systemctl daemon-reload && systemctl enable --now pryvd-guard pryvd"

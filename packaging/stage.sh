@@ -1,6 +1,6 @@
 #!/bin/sh
-# stage.sh BINARY DIR: lays out in DIR what both packages install. Man pages and completions are printed by the binary itself, so that they cannot say
-# anything else than --help does. All files bear the time of the last commit.
+# stage.sh BINARY DIR: stages the files of both packages in DIR. The binary generates the man pages and completions, so they
+# always match --help. All files get the timestamp of the last commit.
 set -eu
 binary=$1 stage=$2
 here=$(cd "$(dirname "$0")" && pwd)
@@ -23,7 +23,7 @@ put 644 "$common/pryvd.sysusers" /usr/lib/sysusers.d/pryvd.conf
 put 644 "$common/pryvd.tmpfiles" /usr/lib/tmpfiles.d/pryvd.conf
 put 644 "$common/pryvd.yaml" /etc/pryvd/pryvd.yaml
 for page in first-day operating recovery components data daily import way-in metrics; do put 644 "$here/../docs/$page.md" "/usr/share/doc/pryvd/$page.md"; done
-# The manual names them. What somebody has built or filled in there stays out.
+# The manual refers to these examples. Only the listed files are copied, which excludes build output and local files.
 while read -r file; do put 644 "$here/../examples/$file" "/usr/share/doc/pryvd/examples/$file"; done <"$here/examples.txt"
 print /usr/share/bash-completion/completions/pryvd completion bash
 print /usr/share/zsh/vendor-completions/_pryvd completion zsh

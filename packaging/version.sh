@@ -1,8 +1,10 @@
 #!/bin/sh
-# version.sh [deb|program|epoch]: the version of what is built here, from the newest git tag (v1.2.3).
-# deb: 1.2.3; 1.2.3+git5.abc1234 five commits after it; 0.1.0~git20260101.abc1234 without any tag, which sorts before 0.1.0. The rpm's is the same.
-# program: the same in the form that .NET takes. epoch: the time of the last commit, in seconds, that all built files bear.
-# PRYVD_VERSION (in the form of deb) and SOURCE_DATE_EPOCH win, so that a tree without git can be built, too.
+# version.sh [deb|program|epoch]: prints the version of this build, derived from the newest git tag (v1.2.3).
+# deb: 1.2.3 at the tag, 1.2.3+git5.abc1234 five commits later, or 0.1.0~git20260101.abc1234 (which sorts before 0.1.0) if there
+# is no tag. The rpm uses the same version.
+# program: the same version in .NET format.
+# epoch: the time of the last commit in seconds, used as the timestamp of all built files.
+# PRYVD_VERSION (in deb format) and SOURCE_DATE_EPOCH override these values, so a tree without git can also be built.
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -22,5 +24,5 @@ case ${1:-deb} in
   deb) version ;;
   program) version | sed 's/~/-/' ;;
   epoch) echo "${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || echo 0)}" ;;
-  *) echo "version.sh: deb, program or epoch" >&2; exit 2 ;;
+  *) echo "usage: version.sh [deb|program|epoch]" >&2; exit 2 ;;
 esac

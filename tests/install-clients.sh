@@ -1,5 +1,8 @@
 #!/bin/sh
-# Installs the programs of others that tests use: gRPC clients that call our server, a reader of YAML 1.1, redis-server, PostgreSQL, MariaDB, LMDB and nginx that run as components, podman that runs containers, dig that asks our names, promtool that reads our metrics, sshd that leads to our socket, restic that keeps backups, chromium that shows the dashboard, rsync that copies homes. Does nothing where they are there.
+# Installs the third-party programs that tests use, unless they are already installed:
+# - gRPC clients, a YAML 1.1 parser, dig, promtool, sshd and chromium, to test the daemon's interfaces and the dashboard;
+# - redis-server, PostgreSQL, MariaDB, LMDB and nginx, which run as components;
+# - podman for containers, restic for backups, and rsync for copying homes.
 set -eu
 
 node_client="$(cd "$(dirname "$0")" && pwd)/Pryvd.Tests/Outside/node"
@@ -24,18 +27,18 @@ command -v npm >/dev/null || packages="$packages nodejs npm"
 
 if [ -n "$packages" ]; then
     apt-get update -q
-    # shellcheck disable=SC2086 # a list of names, split on purpose
+    # shellcheck disable=SC2086 # word splitting is intended
     DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends $packages
 fi
 
-# Nobody needs the service that the package starts.
+# Extract only promtool, because installing the package would start a Prometheus service.
 if ! command -v promtool >/dev/null; then
     unpacked="$(mktemp -d)"
     (cd "$unpacked" && apt-get update -q && apt-get download -q prometheus && dpkg-deb -x prometheus_*.deb . && install usr/bin/promtool /usr/local/bin/)
     rm -r "$unpacked"
 fi
 
-# npm writes this file last, so it is there and newer only after a whole install of this lock file.
+# npm writes this file last, so it is newer than the lock file only after a complete installation.
 installed="$node_client/node_modules/.package-lock.json"
 if [ ! -e "$installed" ] || [ "$node_client/package-lock.json" -nt "$installed" ]; then
     npm ci --prefix "$node_client" --ignore-scripts --no-audit --no-fund

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs what tests/EndToEnd/Faults breaks networks, disks and clocks with. Does nothing where it is there.
+# Installs the tools that tests/EndToEnd/Faults uses to inject network, disk and clock faults, unless they are already installed.
 set -eu
 
 packages=""
@@ -15,6 +15,6 @@ command -v dd >/dev/null || packages="$packages coreutils"
 
 if [ -n "$packages" ]; then
     apt-get update -q
-    # shellcheck disable=SC2086 # a list of names, split on purpose
+    # shellcheck disable=SC2086 # word splitting is intended
     DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends $packages
 fi

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# The tests of real daemons, but for those of 'make test'. Called by run.sh, which gives it 'run', $results and $configuration.
-# Daemons take fixed addresses and often wait. Where root may make networks, two classes at a time run side by side, each in a network of its own, and with the program as
-# it is shipped, which starts faster. Packages and the machines that install them are tested there, too. TEST_PART=1/2 takes every other class.
+# Runs the tests with real daemons, except those of 'make test'. Called by run.sh, which exports 'run', $results and
+# $configuration.
+# The daemons use fixed addresses and spend much time waiting. If root can create network namespaces, two test classes therefore
+# run in parallel, each in its own namespace. They use the published program, which starts faster. The package and machine tests
+# then run too. TEST_PART=1/2 selects every second class.
 set -uo pipefail
 failed=0
 if [ "${PRYVD_REQUIRE_ALL:-}" != 1 ] || [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null || ! unshare --net true; then

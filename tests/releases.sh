@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# releases.sh FOLDER: builds the released versions that are upgraded from, from their commits, into FOLDER/VERSION, once. Tests upgrade from them: make e2e-upgrade.
+# releases.sh FOLDER: builds earlier releases from their commits into FOLDER/VERSION, unless they exist. make e2e-upgrade upgrades
+# from them.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 mkdir -p "$1"
@@ -8,7 +9,7 @@ while read -r version commit; do
   [ -e "$into/$version/pryvd" ] && continue
   sources=$(mktemp -d)
   git archive "$commit" | tar -x -C "$sources"
-  # In a folder of its own, so that no file of this tree takes part.
+  # Build in a separate directory, so that no file of this tree affects the build.
   (cd "$sources" && dotnet build src/pryvd --nologo -v quiet -c Release -p:RunAnalyzers=false)
   rm -rf "$into/$version"
   cp -r "$sources/src/pryvd/bin/Release/net10.0" "$into/$version"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# run.sh CONFIGURATION quick|rest: runs the tests of 'make test', or all others, and ends with one line of totals; fails when anything did.
-# RESULTS names a folder to keep the results in; the totals then count all that lie there.
+# run.sh CONFIGURATION quick|rest: runs the tests of 'make test' (quick) or all others (rest), and prints a line of totals. Fails
+# if any test failed.
+# RESULTS names a directory in which to keep the results. The totals then include all results in that directory.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 configuration=${1:-Release} part=${2:-quick}
@@ -10,7 +11,8 @@ mkdir -p "$results"
 failed=0
 export configuration results
 
-# run PROJECT NAME FILTER: the tests of a project that the filter takes; their numbers stand under the name. Those that have a make target of their own run only there.
+# run PROJECT NAME FILTER: runs the project's tests that match FILTER and saves the results as NAME.trx. Tests that have their own
+# make target are excluded.
 run() {
   dotnet test --nologo "tests/$1/bin/$configuration/net10.0/$1.dll" --filter "Category!=Observers30&Category!=Systemd&Length!=Long&($3)" \
     --logger "trx;LogFileName=$2.trx" --results-directory "$results"
@@ -26,7 +28,7 @@ if [ "$part" = quick ]; then
 else
   # Every test of the container driver starts a container.
   if [ "${PRYVD_REQUIRE_ALL:-}" != 1 ] && { [ "$(id -u)" != 0 ] || ! command -v podman >/dev/null || ! command -v runc >/dev/null; }; then
-    echo "ContainerDriverTests are skipped: they take root, podman and runc (make needs)"
+    echo "ContainerDriverTests are skipped: they require root, podman and runc (make needs)"
     slow="Length=Slow|Category=Fuzz|Category=Mutation"
   fi
   for project in Pryv.Consensus.Tests Pryvd.Tests Simulation; do

@@ -1,4 +1,4 @@
-"""totals.py FOLDER FAILED: what failed, what took longest, and one line of totals, from the results of all test runs that lie in a folder."""
+"""totals.py FOLDER FAILED: prints the failures, the slowest tests and a line of totals for all test results in FOLDER."""
 import datetime, glob, html, json, os, re, sys
 passed = failed = skipped = 0
 slow, runs = [], []
@@ -7,7 +7,7 @@ for path in sorted(glob.glob(sys.argv[1] + "/*.trx")):
     for result in re.findall(r'<UnitTestResult [^>]*outcome="Failed".*?</UnitTestResult>', report, re.S):
         why = re.search(r"<Message>(.*?)</Message>", result, re.S)
         print("FAILED", html.unescape(re.search(r'testName="([^"]*)"', result).group(1)))
-        print("      ", html.unescape(why.group(1))[:1000].replace("\n", "\n       ") if why else "without a message")
+        print("      ", html.unescape(why.group(1))[:1000].replace("\n", "\n       ") if why else "(no message)")
     for result in re.findall(r"<UnitTestResult [^>]*>", report):
         name, took = (re.search(rf'\b{what}="([^"]*)"', result) for what in ("testName", "duration"))
         if took:
@@ -28,6 +28,6 @@ for path in glob.glob(sys.argv[1] + "/*.numbers"):
 for seconds, name in sorted(runs, reverse=True)[:10] + sorted(slow, reverse=True)[:10]:
     print(f"{seconds:7.1f} s  {name[:150]}")
 if sys.argv[2] == "1" and failed == 0:
-    failed = 1  # a test host that died counts nothing
+    failed = 1  # A crashed test host reports no failures.
 print(f"{passed} passed, {failed} failed, {skipped} skipped")
 sys.exit(1 if failed or not passed else 0)

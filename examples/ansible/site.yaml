@@ -1,6 +1,7 @@
 # ansible-playbook -i inventory.example.ini site.yaml -e pryvd_package=./pryvd_1.0.0-1_amd64.deb
-# Installs, forms the cluster, adds hosts that are new in the inventory, and upgrades: one host after the other, each waiting until it serves again.
-# Give it again after any change; where nothing is to be done, nothing is.
+# Installs the package, forms the cluster, adds new hosts from the inventory, and upgrades. Hosts are handled one at a time, and
+# each must be serving again before the next starts.
+# The playbook is idempotent. Run it again after any change.
 - name: A pryvd cluster
   hosts: pryvd
   serial: 1
@@ -15,11 +16,11 @@
         dest: "/var/cache/{{ pryvd_package | basename }}"
         mode: "0644"
 
-    - name: Install or upgrade it
+    - name: Install or upgrade the package
       ansible.builtin.apt:
         deb: "/var/cache/{{ pryvd_package | basename }}"
 
-    - name: Settings of this node
+    - name: Write the node's settings
       ansible.builtin.template:
         src: pryvd.yaml.j2
         dest: /etc/pryvd/pryvd.yaml
@@ -27,10 +28,10 @@
         validate: pryvd check-config %s
       notify: Restart pryvd
 
-    - name: Restart it now, if need be
+    - name: Restart the daemon if its settings changed
       ansible.builtin.meta: flush_handlers
 
-    - name: How the node stands
+    - name: Read the node's status
       ansible.builtin.command: pryvd status -o json
       register: pryvd_status
       changed_when: false
@@ -38,12 +39,12 @@
       delay: 1
       until: pryvd_status.rc == 0
 
-    - name: Begin the cluster
+    - name: Create the cluster
       ansible.builtin.command: pryvd init --cluster {{ pryvd_cluster }}
       when: inventory_hostname == pryvd_first and (pryvd_status.stdout | from_json).state == 'new'
       changed_when: true
 
-    - name: A token for this node
+    - name: Create a join token for this node
       ansible.builtin.command: pryvd token create --ttl 10m -o json
       delegate_to: "{{ pryvd_first }}"
       register: pryvd_token

@@ -1,6 +1,7 @@
 #cloud-config
-# A machine that becomes a node of a cluster that is there, by itself, at its first boot. The image holds the package (or the machine fetches it, below) and no
-# /var/lib/pryvd. The token is made on any node, one for each machine: pryvd token create --ttl 1h
+# A machine that joins an existing cluster at its first boot. The image may contain the package, but must not contain
+# /var/lib/pryvd.
+# Create one token per machine, on any node: pryvd token create --ttl 1h
 write_files:
   - path: /etc/pryvd/join-token
     permissions: "0600"
@@ -15,6 +16,6 @@ write_files:
         - n3.example
       token_file: /etc/pryvd/join-token
 
-# Where the image does not hold the package. dpkg keeps the configuration that is there already.
+# Installs the package if the image lacks it. dpkg keeps the configuration written above.
 runcmd:
   - [sh, -c, "command -v pryvd || { curl -fsSLo /root/pryvd.deb https://packages.example/pryvd.deb && DEBIAN_FRONTEND=noninteractive apt-get install -y -o Dpkg::Options::=--force-confold /root/pryvd.deb; }"]

@@ -3,7 +3,7 @@ using System.Net;
 using System.Text.Json;
 using Pryvd.Examples.Core;
 
-// What the cluster gives: a data folder that is this instance's home, an address and a port.
+// The cluster provides a data folder (this instance's home), an address and a port.
 var folder = Environment.GetEnvironmentVariable("PRYVD_DATA") ?? "core-data";
 var address = IPAddress.Parse(Environment.GetEnvironmentVariable("PRYVD_BIND") ?? "127.0.0.1");
 var port = int.Parse(Environment.GetEnvironmentVariable("PRYVD_PORT_HTTP") ?? "8080", CultureInfo.InvariantCulture);
@@ -42,7 +42,8 @@ app.MapPost("/users/{user}/events", async (string user, HttpRequest request) =>
     {
         using var body = await JsonDocument.ParseAsync(request.Body);
 
-        // The answer goes out after the commit: whoever has it may rely on it. While the user moves, who asks looks up the core again.
+        // Respond only after the commit, so an acknowledged event is durable. During a move the client gets 503 and must look up
+        // the user's core again.
         return users.Append(user, body.RootElement.GetRawText()) is { } id ? Results.Json(new { id }, statusCode: 201) : Results.Text($"{user} cannot write here now\n", statusCode: 503);
     }
     catch (JsonException)

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Pryvd.Examples.Core;
 
-/// <summary>What the cluster runs on both sides when a user moves to another core (see core.yaml). Each may run again, and ends where it would have ended the first time.</summary>
+/// <summary>The hooks that move a user between cores (see core.yaml). Every hook is idempotent.</summary>
 internal static class UserHooks
 {
     private const int Batch = 500;
@@ -11,7 +11,7 @@ internal static class UserHooks
     /// <returns>The exit code.</returns>
     public static int Run(string hook, UserStore users)
     {
-        // Without a user, all that the core has is meant: the instance itself moves.
+        // Without PRYVD_USER the whole instance is moving, so the hook applies to all users.
         var user = Environment.GetEnvironmentVariable("PRYVD_USER") ?? UserStore.Everybody;
         switch (hook)
         {
@@ -39,7 +39,7 @@ internal static class UserHooks
         }
     }
 
-    /// <summary>The number after which the events begin, then an event a line.</summary>
+    /// <summary>Prints the event id after which the export starts, then one event per line.</summary>
     private static void Export(UserStore users, string user)
     {
         var since = Environment.GetEnvironmentVariable("PRYVD_SINCE") is { Length: > 0 } mark ? long.Parse(mark, CultureInfo.InvariantCulture) : 0;
@@ -55,7 +55,7 @@ internal static class UserHooks
         }
     }
 
-    /// <summary>In batches, because the events of other users wait for each. The user stays frozen until the cluster says that it lives here.</summary>
+    /// <summary>Imports in batches, because each transaction blocks other users' writes. The user stays frozen until the thaw hook runs.</summary>
     private static void Import(UserStore users, string user)
     {
         var mark = Console.ReadLine() ?? throw new EndOfStreamException("nothing was exported");
@@ -72,7 +72,7 @@ internal static class UserHooks
             mark = events[^1].Id.ToString(CultureInfo.InvariantCulture);
         }
 
-        // The next export begins after this one.
+        // The cluster passes this id to the next export as PRYVD_SINCE.
         Console.WriteLine(mark);
     }
 
@@ -85,6 +85,6 @@ internal static class UserHooks
     }
 }
 
-/// <summary>An event on its way.</summary>
-/// <param name="Body">To the letter, so that both cores have the same.</param>
+/// <summary>An event in the export format.</summary>
+/// <param name="Body">The exact JSON text, so that both cores store identical data.</param>
 internal sealed record MovingEvent(long Id, string Body);

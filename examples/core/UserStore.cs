@@ -6,14 +6,14 @@ using SQLitePCL;
 namespace Pryvd.Examples.Core;
 
 /// <summary>
-/// Users and their events in one SQLite file, which the server and the hooks have open at the same time. Each write is flushed to the disk before it
-/// returns. An event's number counts from 1 for each user, so it stays the same when the user moves.
+/// Stores users and their events in one SQLite file, which the server and the hooks open concurrently. Each write is flushed to
+/// disk before it returns. Event ids start at 1 for each user, so they do not change when the user moves.
 /// </summary>
 internal sealed class UserStore : IDisposable
 {
     public const int MaxEventBytes = 64 << 10;
 
-    /// <summary>In place of a name: every user.</summary>
+    /// <summary>A user name that stands for all users.</summary>
     public const string Everybody = "";
 
     private const int MaxName = 254;
@@ -58,10 +58,10 @@ internal sealed class UserStore : IDisposable
 
     public bool Has(string user) => Read("SELECT 1 FROM users WHERE name = $user", row => row.GetInt64(0), ("$user", user)).Count > 0;
 
-    /// <summary>False when it was there already.</summary>
+    /// <summary>Returns false if the user already exists.</summary>
     public bool Create(string user) => Run("INSERT OR IGNORE INTO users (name) VALUES ($user)", ("$user", user)) > 0;
 
-    /// <summary>The event's number; null while the user is frozen. One statement looks and writes, so nothing slips in after a freeze.</summary>
+    /// <summary>Returns the event's id, or null if the user is frozen. One statement checks and inserts, so no write can follow a freeze.</summary>
     public long? Append(string user, string body) => Read(
         """
         INSERT INTO user_events (user, id, body) SELECT $user, (SELECT coalesce(max(id), 0) + 1 FROM user_events WHERE user = $user), $body
@@ -69,17 +69,17 @@ internal sealed class UserStore : IDisposable
         """,
         row => row.GetInt64(0), ("$user", user), ("$body", body)) is [var id] ? id : null;
 
-    /// <summary>The first ones after a number.</summary>
+    /// <summary>Returns the next page of events after the given id.</summary>
     public IReadOnlyList<UserEvent> Events(string user, long after = 0) => Read(
         $"SELECT id, body FROM user_events WHERE user = $user AND id > $after ORDER BY id LIMIT {MaxEventsRead}",
         row => new UserEvent(row.GetInt64(0), JsonElement.Parse(row.GetString(1))), ("$user", user), ("$after", after));
 
-    /// <summary>From now on no event of the user is taken, also not after a restart.</summary>
+    /// <summary>Rejects the user's writes until they are thawed, even across a restart.</summary>
     public void Freeze(string user) => Run("INSERT OR IGNORE INTO frozen (name) VALUES ($user)", ("$user", user));
 
     public void Thaw(string user) => Run("DELETE FROM frozen WHERE name = $user", ("$user", user));
 
-    /// <summary>Takes events as another core had them, all or none.</summary>
+    /// <summary>Stores events from another core with their original ids, in one transaction.</summary>
     public void Put(string user, IEnumerable<MovingEvent> events)
     {
         Run("BEGIN IMMEDIATE");
@@ -91,12 +91,12 @@ internal sealed class UserStore : IDisposable
         Run("COMMIT");
     }
 
-    /// <summary>Equal where the events are: how many there are, the last number, and their length.</summary>
+    /// <summary>Summarizes the user's events for comparison between cores: count, last id and total length.</summary>
     public string Summary(string user) => Read(
         "SELECT count(*) || ' events to ' || coalesce(max(id), 0) || ' with ' || coalesce(sum(length(body)), 0) || ' characters' FROM user_events WHERE user = $user",
         row => row.GetString(0), ("$user", user))[0];
 
-    /// <summary>Leaves nothing of the user.</summary>
+    /// <summary>Deletes the user and all of the user's data.</summary>
     public void Delete(string user)
     {
         Run("DELETE FROM users WHERE name = $user", ("$user", user));
@@ -144,5 +144,5 @@ internal sealed class UserStore : IDisposable
     }
 }
 
-/// <summary>One event of a user, with whatever JSON it was given.</summary>
+/// <summary>An event of a user. The body is any JSON value.</summary>
 internal sealed record UserEvent(long Id, JsonElement Body);

@@ -1,14 +1,14 @@
-# Holds users' events, so its data is waited for: `home: wait` is the default. Each instance keeps to its node.
+# Stores users' events. With the default `home: wait`, each instance stays on the node that has its data.
 component: core
 count: 2
-artifact: bin/core.tar.gz          # made by `make build`
+artifact: bin/core.tar.gz          # built by `make build`
 command: [./core]
 ports: { http: auto }
 checks:
   - http: /health
     every: 1s
 resources: { cpu: 100m, memory: 128MiB }
-hooks:                             # a user moves to another core while the user works: UserHooks.cs
+hooks:                             # these move a user to another core while it is in use; see UserHooks.cs
   freeze: [./core, freeze]
   thaw: [./core, thaw]
   export: { command: [./core, export], timeout: 1h }
@@ -18,4 +18,4 @@ hooks:                             # a user moves to another core while the user
 routes:
   core.example: http
 priority: 60
-update: { healthy_for: 2s }        # a version that fails goes back by itself, and the other instance serves on
+update: { healthy_for: 2s }        # a failed update is rolled back automatically while the other instance keeps serving

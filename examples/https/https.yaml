@@ -1,21 +1,21 @@
-# HTTPS on every node: nginx passes requests on to the components that have routes, and one certificate for their host names is fetched from
-# Let's Encrypt and renewed by itself. docs/way-in.md says where the names must lead.
+# HTTPS on every node. nginx forwards requests to the components that have routes. One certificate for their host names is
+# obtained from Let's Encrypt and renewed automatically. docs/way-in.md describes the required DNS records.
 #   apt-get install nginx-light lego curl             # on each node
-#   systemctl disable --now nginx                     # there, too: Debian starts an nginx of its own, which takes port 80
+#   systemctl disable --now nginx                     # on each node: Debian's own nginx service would occupy port 80
 #   pryvd var set https.email=ops@example.com
 #   pryvd component apply https.yaml
-#   pryvd component trigger certificates              # the first certificate, now; later ones come by themselves
+#   pryvd component trigger certificates              # obtains the first certificate now; renewal is automatic
 component: proxy
 count: each_node
 # constraints: [{ tag: duty.router }]                 # only on nodes with this duty
 command: [nginx, -p, "${PRYVD_DATA}", -e, stderr, -c, "${PRYVD_FILES}/nginx.conf"]
-user: root                                            # for ports 80 and 443; the processes that answer run as www-data
+user: root                                            # for ports 80 and 443; the worker processes run as www-data
 files:
-  # Certificate and key are one variable, so that they always fit together.
+  # The certificate and its key are stored in one variable, so they always match.
   - path: https.pem
     on_change: { signal: SIGHUP }
     template: '{% if var contains "https.pem" %}{{ var.https.pem }}{% endif %}'
-  - path: away.html    # for visitors who have waited in vain; one of your own: pryvd var set https.away=@away.html
+  - path: away.html    # shown when no instance answers in time; to replace it: pryvd var set https.away=@away.html
     mode: 0644
     template: '{% if var contains "https.away" %}{{ var.https.away }}{% else %}<!doctype html><meta http-equiv="refresh" content="5"><title>Back soon</title><p>This site is away for a moment. The page tries again by itself.{% endif %}'
   - path: nginx.conf
@@ -201,7 +201,7 @@ files:
         }
       {%- endif %}
       }
-traffic: access.json   # 'pryvd traffic' shows what nginx logs there
+traffic: access.json   # 'pryvd traffic' reads this access log
 ports: { http: 80, https: 443, again: auto, again-grpc: auto }
 checks:
   - http: /alive
@@ -209,24 +209,25 @@ checks:
 resources: { memory: 64MiB }
 priority: 90
 ---
-# Asks for a certificate when a name lacks one, when two thirds of its life are over, or when the authority wants it to be renewed.
+# Requests a certificate when a host name is not covered, when two thirds of the certificate's lifetime have passed, or when the
+# CA asks for renewal.
 component: certificates
 schedule: "17 * * * *"
 restart: { retries: 3, first_delay: 1m, last_delay: 10m }
 home: anywhere
 exclusive: false
 command: [sh, -eu, "${PRYVD_FILES}/certificates.sh"]
-user: root             # it sets variables of the cluster
+user: root             # needed to set cluster variables
 environment:
   EMAIL: "${var.https.email}"
 files:
   - path: https.pem
     template: '{% if var contains "https.pem" %}{{ var.https.pem }}{% endif %}'
-  - path: hosts        # more names, such as those with a star: pryvd var set https.hosts='*.example.com example.com'
+  - path: hosts        # additional names, such as wildcards: pryvd var set https.hosts='*.example.com example.com'
     template: '{% if var contains "https.hosts" %}{{ var.https.hosts }}{% endif %}'
   - path: routes
     template: '{% for route in routes %}{{ route.host }} {% endfor %}'
-  - path: server       # another authority than Let's Encrypt: pryvd var set https.server=https://...
+  - path: server       # to use a CA other than Let's Encrypt: pryvd var set https.server=https://...
     template: '{% if var contains "https.server" %}{{ var.https.server }}{% else %}https://acme-v02.api.letsencrypt.org/directory{% endif %}'
   - path: certificates.sh
     text: |
@@ -277,7 +278,7 @@ files:
       lego $first --accept-tos --email "$EMAIL" --server "$server" --path "$PRYVD_DATA/new" --pem $how "$@" $last
       set +f
       pryvd var set --secret "https.pem=@$(echo "$PRYVD_DATA"/new/certificates/*.pem)"
-  - path: dns.sh       # lego calls it with 'present' or 'cleanup', a name and a text
+  - path: dns.sh       # lego calls this with 'present' or 'cleanup', a record name and a TXT value
     mode: 0700
     text: |
       #!/bin/sh

@@ -1,5 +1,5 @@
-# Prometheus on a node that has `http: on` in /etc/pryvd/pryvd.yaml. From another machine, the nodes need a certificate and tokens
-# (docs/operating.md, Dashboard), and the job these lines:
+# For Prometheus on a node that has `http: on` in /etc/pryvd/pryvd.yaml. To scrape from another machine, the nodes need a
+# certificate and tokens (see the manual's section on the dashboard), and the job needs these lines:
 #   scheme: https
 #   authorization: { credentials_file: /etc/prometheus/pryvd-token }
 global:

@@ -1,4 +1,4 @@
-# Debian's nginx with a configuration made on the spot. apt-get install nginx-light
+# Debian's nginx with a configuration generated at startup. Requires: apt-get install nginx-light
 component: nginx
 command:
   - sh
@@ -20,7 +20,7 @@ checks:
   - http: /
     every: 1s
 home: anywhere
-exclusive: false   # it keeps nothing, so it needs no lease
+exclusive: false   # stateless, so it needs no lease
 resources: { memory: 32MiB }
 routes:
   www.example: http

@@ -1,5 +1,5 @@
-# nginx in front of all components that have routes. Its upstreams follow the healthy instances: the file is made anew when one comes or
-# goes, and nginx reads it again without dropping a connection. apt-get install nginx-light
+# nginx as a reverse proxy for all components that have routes. The configuration is rendered again whenever the set of healthy
+# instances changes, and nginx reloads it without dropping connections. Requires: apt-get install nginx-light
 #   curl -H 'Host: core.example' http://NODE:8080/
 component: proxy
 command: [nginx, -p, "${PRYVD_DATA}", -e, stderr, -c, "${PRYVD_FILES}/nginx.conf"]
@@ -39,11 +39,11 @@ files:
         }
       {%- endfor %}
       }
-traffic: access.json   # 'pryvd traffic' shows what nginx logs there
+traffic: access.json   # 'pryvd traffic' reads this access log
 ports: { http: 8080 }
 checks:
   - http: /alive
 home: anywhere
-exclusive: false   # it keeps nothing, so it needs no lease
+exclusive: false   # stateless, so it needs no lease
 resources: { memory: 32MiB }
 priority: 90

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs PostgreSQL in the role that the cluster gives this copy, and serves its hooks.
+# Runs PostgreSQL in the role that the cluster assigns to this replica, and implements the hooks.
 set -eu
 
 for newest in /usr/lib/postgresql/*/bin; do :; done
@@ -8,21 +8,22 @@ data="$PRYVD_DATA/db"
 primary="host=$PRYVD_PRIMARY_ADDRESS port=$PRYVD_PRIMARY_PORT_PG user=postgres dbname=postgres connect_timeout=5"
 export PGUSER=postgres PGDATABASE=postgres PGHOST="$PRYVD_DATA" PGPORT="$PRYVD_PORT_PG" PGCONNECT_TIMEOUT=5
 
-# Is there from when the copy joins its primary until it follows: so long it lacks what the primary has, or has what the primary does not know.
+# This file exists from the time the replica joins its primary until it streams. Until then its data may be incomplete or
+# diverged.
 joining="$PRYVD_DATA/joining"
-# Is there while a copy that followed does not, and since then.
+# This file exists while a follower is disconnected from its primary. Its timestamp is the start of the outage.
 alone="$PRYVD_DATA/alone"
 
 ask() { psql -XAtq -c "$1"; }
 
 server() {
-    # It lists the files as they were when they were copied.
+    # The manifest describes the files at backup time and becomes stale once the server runs.
     rm -f "$data/backup_manifest"
     exec postgres -D "$data" -k "$PRYVD_DATA" -p "$PGPORT" -c listen_addresses="$PRYVD_BIND" -c cluster_name="copy_$PRYVD_COPY" \
         -c hot_standby=on -c wal_log_hints=on -c wal_keep_size=1GB -c synchronous_standby_names="$SYNCHRONOUS"
 }
 
-# A new database: everybody needs the password, other copies included.
+# Creates a database. All network clients need the password, including other replicas.
 create() {
     rm -rf "$data" "$data.new"
     umask 077
@@ -33,7 +34,7 @@ create() {
     mv "$data.new" "$data"
 }
 
-# Where to copy from is the last word in the file, so it counts.
+# Points the replica at the primary. The setting is appended, because the last value in the file wins.
 aim() {
     printf "primary_conninfo = '%s'\n" "$primary password=$PGPASSWORD application_name=copy_$PRYVD_COPY" >> "$data/postgresql.auto.conf"
     touch "$data/standby.signal"
@@ -45,9 +46,10 @@ copy() {
     mv "$data.new" "$data"
 }
 
-# Who was the primary may have writes that no other copy has: they are taken back. Where that was not enough, everything is copied again.
+# A former primary may have writes that no other replica has, so it is rewound. If that is not enough, all data is copied again.
 join() {
-    # PostgreSQL before 16 sees that there is a new primary only after its checkpoint. Nothing is touched while the primary does not answer.
+    # Before PostgreSQL 16, pg_rewind detects a new primary only after its checkpoint. If the primary is unreachable, the script
+    # exits here without changing data.
     psql -Xq -d "$primary" -c checkpoint
     if [ -e "$data/PG_VERSION" ] && [ "$(cat "$joining" 2> /dev/null)" != rewound ]; then
         echo rewound > "$joining"
@@ -59,13 +61,14 @@ join() {
     fi
 }
 
-# A follower is well while it gets what the primary writes. Where no primary answers, it is as good as it was, and may take over.
+# A follower is healthy while it streams from the primary. If no primary is reachable, it stays healthy so that it can be
+# promoted.
 ready() {
     state=$(ask "select case when not pg_is_in_recovery() then 'primary' when exists (select from pg_stat_wal_receiver where status = 'streaming') then 'follower' else 'alone' end")
     if [ "$state" = "$PRYVD_ROLE" ]; then
         rm -f "$joining" "$alone"
     elif [ "$state" = primary ] || [ "$PRYVD_ROLE" = primary ] || [ -e "$joining" ]; then
-        echo "it is to be a $PRYVD_ROLE, and is not yet" >&2
+        echo "this replica is not yet running as $PRYVD_ROLE" >&2
         return 1
     elif [ -z "$PRYVD_PRIMARY_ADDRESS" ] || ! pg_isready -q -t 1 -d "$primary"; then
         rm -f "$alone"
@@ -73,7 +76,7 @@ ready() {
         touch "$alone"
     elif [ -n "$(find "$alone" -mmin +0.5)" ]; then
         mv "$alone" "$joining"
-        echo 'the primary answers, and this copy has not followed it for half a minute' >&2
+        echo 'the primary is reachable, but this replica has not streamed from it for 30 seconds' >&2
         return 1
     fi
 }
@@ -83,7 +86,7 @@ start)
     if [ "$PRYVD_ROLE" = primary ] && [ ! -e "$data/PG_VERSION" ]; then
         create
     elif [ "$PRYVD_ROLE" = primary ] && [ -e "$data/standby.signal" ]; then
-        # It followed until now: it has to end that with a timeline of its own.
+        # This replica was a follower, so it must be promoted to start a new timeline.
         pg_ctl -D "$data" -w -o "-k $PRYVD_DATA -p $PGPORT -c listen_addresses=''" start > /dev/null
         pg_ctl -D "$data" -w promote > /dev/null
         pg_ctl -D "$data" -w -m fast stop > /dev/null
@@ -111,14 +114,14 @@ backup)
     pg_basebackup -D "$PRYVD_BACKUP/db" -c fast
     ;;
 check)
-    # Files that were saved while PostgreSQL was stopped have no list.
+    # A backup taken while PostgreSQL was stopped has no manifest.
     if [ -e "$data/backup_manifest" ]; then
         pg_verifybackup -q "$data"
     fi
     ;;
 position)
     if [ -n "$PRYVD_RUNNING" ]; then
-        # A copy that has not followed yet cannot take over, nor can it say how far it is while it still reads its own log.
+        # Report no position if the replica has not streamed yet (it must not be promoted) or is still replaying its own WAL.
         [ ! -e "$joining" ] && ask "select case when not pg_is_in_recovery() then pg_current_wal_flush_lsn()
             when exists (select from pg_stat_wal_receiver where status = 'streaming')
                 or exists (select from pg_stat_activity where backend_type = 'startup' and wait_event in ('RecoveryWalStream', 'RecoveryRetrieveRetryInterval'))

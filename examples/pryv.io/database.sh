@@ -1,5 +1,6 @@
 #!/bin/sh
-# PostgreSQL for one core. It listens on a socket in the core's folder alone, which only the core's user can enter, so it has no password.
+# PostgreSQL for one core. It needs no password, because it listens only on a socket in the core's folder, which only the core's
+# system user can access.
 set -eu
 for newest in /usr/lib/postgresql/*/bin; do :; done
 PATH="$newest:$PATH"

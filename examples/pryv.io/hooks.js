@@ -1,4 +1,5 @@
-// Loaded into each process of a core. The first one answers the hooks for users on a socket. A program that is started for each hook would take seconds for what takes milliseconds here.
+// Preloaded into every process of a core. The main process serves the user hooks on a socket. This takes milliseconds, whereas
+// starting a program for each hook would take seconds.
 const cluster = require('node:cluster');
 const { spawn } = require('node:child_process');
 const { once } = require('node:events');
@@ -10,7 +11,7 @@ const { Readable } = require('node:stream');
 const home = process.env.PRYVD_DATA;
 const socket = path.join(home, 'hooks.sock');
 
-// No core has this name. Users who live there move.
+// A placeholder core id for users who are being moved.
 const NOWHERE = 'on-the-way';
 const ROWS_AT_ONCE = 5000;
 const WORK = '.user-';
@@ -19,7 +20,7 @@ if (cluster.isWorker) {
   watchWrites();
 } else if (path.basename(process.argv[1] ?? '') === 'master.js') {
   fs.rmSync(socket, { force: true });
-  // What hooks were working on when the core ended.
+  // Delete temporary folders left by hooks that were running when the core exited.
   for (const left of fs.readdirSync(home).filter(name => name.startsWith(WORK))) fs.rmSync(path.join(home, left), { recursive: true, force: true });
   http.createServer(answer).listen(socket);
 }
@@ -41,7 +42,7 @@ async function answer (request, response) {
 }
 
 const hooks = {
-  // Each core refuses the user's requests from then on. What was let in before comes to its end.
+  // Makes every core reject the user's requests, then waits for writes in progress to finish.
   async freeze ({ platform }, user) {
     await platform.setUserCore(user, NOWHERE);
     await Promise.all(Object.values(cluster.workers).map(worker => endWrites(worker, user)));
@@ -52,7 +53,7 @@ const hooks = {
     await platform.setUserCore(user, platform.coreId);
   },
 
-  // All rows with data of the user, and the attachments of events. After a former export only what has changed since, and the names of the rows that have not.
+  // Exports the user's rows and attachments. An incremental export contains only the changes, plus the keys of unchanged rows.
   async export ({ database, folders }, user, request, response) {
     const id = await idOf(database, user);
     if (!id) throw new Error(`this core has no user ${user}`);
@@ -69,7 +70,7 @@ const hooks = {
         }
         return await attachmentsOf(client, id, `not ${same}`);
       });
-      // 1: some of it has changed meanwhile. The next export has that.
+      // Exit code 1 means that files changed while tar read them. The next export includes those changes.
       await tar(['-cf', '-', '--ignore-failed-read', '-C', folder, '.', '-C', await folders.ensureUserDirectory(id), '-T', '-'],
         Readable.from([files.map(event => `attachments/${event}\n`).join('')]), response, 1);
     });
@@ -80,19 +81,19 @@ const hooks = {
     await inFolder(async folder => {
       await tar(['-C', folder, '-xf', '-'], request, null);
       if (fs.existsSync(path.join(folder, 'manifest.json'))) {
-        // A backup as Pryv.io itself makes it.
+        // The input is a backup in Pryv.io's own format.
         const reader = files.createFilesystemBackupReader(folder, {});
         const [saved] = (await reader.readManifest()).users;
         await restore.restoreUser(saved.userId, reader, { overwrite: true });
         return await reader.close();
       }
       const { id, mark, isWhole } = JSON.parse(fs.readFileSync(path.join(folder, 'user.json')));
-      // Whoever has registered again under the same name since then.
+      // Delete a different account that has the same name on this core.
       if (await idOf(database, user) !== id) await hooks.delete(core, user);
       const there = path.join(await folders.ensureUserDirectory(id), 'attachments');
       fs.mkdirSync(there, { recursive: true });
       const named = await database.withTransaction(async client => {
-        // New tables have no statistics, and PostgreSQL would compare each row with each.
+        // New tables have no statistics, so PostgreSQL would choose a quadratic nested-loop join.
         await client.query('set local enable_nestloop = off');
         for (const { table, columns, theirs } of await tablesOf(client, id, user)) {
           const kept = path.join(folder, `${table}.kept.json`);
@@ -101,7 +102,7 @@ const hooks = {
           for (let part = 0, file; fs.existsSync(file = path.join(folder, `${table}.${part}.json`)); part++) {
             await client.query(`insert into ${table} select * from json_populate_recordset(null::${table}, $1)`, [fs.readFileSync(file, 'utf8')]);
           }
-          // Without statistics, searches in so many new rows would take long.
+          // Without fresh statistics, queries on the imported rows would be slow.
           if (isWhole) await client.query(`analyze ${table}`);
         }
         return await attachmentsOf(client, id);
@@ -127,11 +128,11 @@ const hooks = {
     response.write(`${count} events (${sum}), ${attachments.length} with attachments of ${bytes} bytes\n`);
   },
 
-  // The user's registration on the platform stays: it says where the user lives now.
+  // Keeps the user's registration in the platform database, which records the user's current core.
   async delete ({ database, cache, folders }, user) {
     const id = await idOf(database, user);
     if (!id) return;
-    // The rows are the last: only they say which files are the user's, should this end half-way and run again.
+    // Delete the rows last. If this hook is interrupted, the retry needs them to find the user's files.
     await folders.deleteUserDirectory(id);
     fs.rmSync(path.join(home, 'previews', id), { recursive: true, force: true });
     await database.withTransaction(async client => {
@@ -145,13 +146,13 @@ async function idOf (database, user) {
   return (await database.query('select user_id from users_index where username = $1', [user])).rows[0]?.user_id;
 }
 
-// Processes forget what they know of a user only if the one that says so has known it, too.
+// The other processes drop a cached user only if the process that invalidates it has that user in its own cache.
 function forget (cache, user, id) {
   if (id) cache.setUserId(user, id);
   cache.unsetUser(user);
 }
 
-// The tables that have rows of users, and how to find those of this one. Logins go along.
+// Returns the tables with per-user rows, including login sessions, and the condition that selects this user's rows.
 async function tablesOf (client, id, user) {
   const { rows } = await client.query(`
     select relname as table, array_agg(attname::text) as columns
@@ -167,13 +168,14 @@ async function tablesOf (client, id, user) {
   }));
 }
 
-// True for rows that are as they were at the mark: PostgreSQL knows the transaction that wrote each. Marks from before its start say nothing, because its data may have been another.
+// Returns an SQL condition for rows unchanged since the mark, based on the transaction that wrote each row. A mark from before
+// the server's start is ignored, because the data may have been replaced since.
 function sameUntil (since, now) {
   const [begun, transaction] = (since ?? '').split(' ');
   return begun === now.split(' ')[0] && /^\d+$/.test(transaction) ? `(age(t.xmin) > age('${transaction}'::xid8::xid))` : 'false';
 }
 
-// In files that each are a list of rows.
+// Saves the query result in numbered files, each a JSON array of rows.
 async function save (client, name, query) {
   await client.query(`declare found no scroll cursor for ${query}`);
   for (let part = 0; ; part++) {
@@ -184,13 +186,13 @@ async function save (client, name, query) {
   await client.query('close found');
 }
 
-// The folders of attachments have the names of events. An upload that was broken off may have left others.
+// Attachment folders are named after their events. Query the database, because an aborted upload may have left other folders.
 async function attachmentsOf (client, id, condition = 'true') {
   const { rows } = await client.query(`select distinct coalesce(head_id, id) as event from events t where user_id = $1 and attachments <> '[]' and ${condition}`, [id]);
   return rows.map(row => row.event);
 }
 
-// In a process that serves requests: follows those that write, and connections on which clients may write at any time.
+// Runs in each worker. Tracks write requests, and upgraded connections on which clients can write at any time.
 function watchWrites () {
   const open = new Map();
   const emit = http.Server.prototype.emit;
@@ -214,12 +216,12 @@ function watchWrites () {
   });
 }
 
-// The product would lead clients to the core that there is not.
+// Pryv.io would redirect clients to the placeholder core. Respond with 503 and Retry-After instead.
 function askAgain (answer) {
   const end = answer.end;
   answer.end = function (content, ...others) {
     if (content?.length < 1000 && content.includes(`//${NOWHERE}.`)) {
-      content = JSON.stringify({ error: { id: 'api-unavailable', message: 'This user moves to another core. Ask again in a second.' } });
+      content = JSON.stringify({ error: { id: 'api-unavailable', message: 'This user is being moved to another core. Retry in a second.' } });
       answer.statusCode = 503;
       answer.setHeader('Retry-After', '1');
       answer.setHeader('Content-Length', content.length);
@@ -245,7 +247,7 @@ function endWrites (worker, user) {
   });
 }
 
-// Made at the first hook, when the core has long been running.
+// Pryv.io's modules are loaded at the first hook, after the core has started.
 let made;
 function product () {
   made ??= load().catch(failure => { made = undefined; throw failure; });
@@ -287,5 +289,5 @@ async function tar (words, input, output, worst = 0) {
   input?.pipe(child.stdin);
   if (output) child.stdout.pipe(output, { end: false });
   const [code] = await once(child, 'close');
-  if (code === null || code > worst) throw new Error(`tar ended with ${code}`);
+  if (code === null || code > worst) throw new Error(`tar exited with code ${code}`);
 }

@@ -1,8 +1,8 @@
-# Pryv.io on three machines or more: README.md has the steps.
-# Its platform database knows who lives on which core. Each machine has a copy, and a majority of them answers.
+# Pryv.io on three or more machines. See README.md for the installation steps.
+# The platform database maps users to cores. Each machine runs a replica, and a majority must be available.
 component: platform
 count: each_node
-# constraints: [{ tag: duty.platform }]     # with more than five machines, on three or five that have this duty
+# constraints: [{ tag: duty.platform }]     # with more than five machines, give this duty to three or five of them
 artifact: rqlited
 command: [sh, "${PRYVD_FILES}/platform.sh"]
 user: postgres
@@ -26,11 +26,11 @@ hooks:
 stop: { grace: 30s }
 priority: 80
 ---
-# Each core has a database of its own. Both are one instance: they start, move, are saved and come back together.
+# Each core has its own database. The two form one instance, so they start, move, and are backed up and restored together.
 component: core
 count: 3
 home: move
-stays_in: datacenter                        # the data of people leaves it only when you say so
+stays_in: datacenter                        # user data leaves its datacenter only on your explicit request
 ports: { http: { part: server }, hfs: { part: server }, previews: { part: server }, broker: { part: server } }
 routes:
   reg.pryv.example: http
@@ -46,13 +46,13 @@ parts:
     checks:
       - command: [./database.sh, ready]
         every: 5s
-        startup: 5m                         # after a power failure it reads its log first
+        startup: 5m                         # allows time for crash recovery
     stop: { signal: SIGINT, grace: 1m }
   server:
     artifact: core.tar.gz
     command: [./node, --require, "${PRYVD_FILES}/hooks.js", bin/master.js, --config, "${PRYVD_FILES}/core.yml"]
     user: postgres
-    data: core                              # the same folder: the core finds its database there
+    data: core                              # shared with the database, whose socket is there
     after: { database: healthy }
     environment:
       NODE_ENV: production
@@ -71,7 +71,7 @@ parts:
       - http: /reg/service/info
         port: http
         startup: 3m
-    hooks:                                  # the running core answers them: hooks.js
+    hooks:                                  # served by the running core; see hooks.js
       users: [sh, "${PRYVD_FILES}/hook.sh"]
       freeze: [sh, "${PRYVD_FILES}/hook.sh"]
       thaw: [sh, "${PRYVD_FILES}/hook.sh"]

@@ -1,4 +1,4 @@
-# Redis from its image, as a cache. Each node needs docker or podman: apt-get install podman && systemctl enable --now podman.socket
+# Redis as a cache, run from its container image. Each node needs docker or podman: apt-get install podman && systemctl enable --now podman.socket
 component: redis-container
 image: redis:7
 command: [redis-server, --port, "${PRYVD_PORT_REDIS}", --save, ""]

@@ -1,9 +1,9 @@
-# Debian's redis-server as a cache: it keeps nothing that could be lost. apt-get install redis-server
+# Debian's redis-server as a cache, without persistent data. Requires: apt-get install redis-server
 component: redis
 command: [sh, -c, 'exec redis-server --bind "$PRYVD_BIND" --port "$PRYVD_PORT_REDIS" --dir "$PRYVD_DATA" --save "" --protected-mode no']
 ports: { redis: auto }
 checks:
-  - command: [sh, -c, 'redis-cli -h "$PRYVD_BIND" -p "$PRYVD_PORT_REDIS" ping | grep -q PONG']   # one that hangs still accepts connections
+  - command: [sh, -c, 'redis-cli -h "$PRYVD_BIND" -p "$PRYVD_PORT_REDIS" ping | grep -q PONG']   # a hung server would pass a TCP check
     every: 1s
 home: anywhere
 resources: { memory: 64MiB }

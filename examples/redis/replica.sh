@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs redis-server in the role that the cluster gives this copy, and serves its hooks.
+# Runs redis-server in the role that the cluster assigns to this replica, and implements the hooks.
 set -eu
 
 ask() { redis-cli -h "$PRYVD_BIND" -p "$PRYVD_PORT_REDIS" "$@" | tr -d '\r'; }
@@ -15,7 +15,7 @@ ready)
     [ "$(ask ping)" = PONG ]
     ;;
 follow)
-    # Redis copies the data by itself when it runs.
+    # Redis copies the data from the primary automatically once it runs.
     [ -z "$PRYVD_RUNNING" ] || [ "$(ask replicaof "$PRYVD_PRIMARY_ADDRESS" "$PRYVD_PRIMARY_PORT_REDIS")" = OK ]
     ;;
 promote)
@@ -27,8 +27,9 @@ position)
     elif [ "$(value master_sync_in_progress)" = 0 ] && { [ "$(value master_link_status)" = up ] || [ "$(value master_link_down_since_seconds)" -ge 0 ]; }; then
         value slave_repl_offset
     else
-        # Redis does not keep that over a restart. After a power failure everywhere its primary goes on; if that does not come back, somebody has to choose.
-        echo 'the first copy of the data is not complete, or Redis has started without its primary and does not know how far it is' >&2
+        # Redis loses its replication offset on restart. After a power failure on all nodes, the previous primary resumes. If it
+        # does not return, an operator must choose a new primary.
+        echo 'the replication position is unknown: the initial sync is incomplete, or Redis started without its primary' >&2
         exit 1
     fi
     ;;

@@ -1,11 +1,12 @@
-# Redis with three copies on three nodes. When the node of the primary dies, the follower that is the furthest takes over, and writes can still WAIT for another copy. apt-get install redis-server
+# Redis with three replicas on three nodes. If the primary's node fails, the most up-to-date follower is promoted, and writes can
+# still WAIT for the remaining follower. Requires: apt-get install redis-server
 component: store
 replicas: 3
 artifact: replica.sh
 command: [./replica.sh]
 ports: { redis: auto }
 checks:
-  - command: [./replica.sh, ready]   # one that hangs still accepts connections
+  - command: [./replica.sh, ready]   # a hung server would pass a TCP check
     every: 1s
 hooks:
   follow: [./replica.sh, follow]

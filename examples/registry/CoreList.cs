@@ -2,10 +2,10 @@ using System.Text.Json;
 
 namespace Pryvd.Examples.Registry;
 
-/// <summary>A core, as the cluster writes it into the file.</summary>
+/// <summary>An entry of cores.json, which the cluster renders.</summary>
 internal sealed record Core(string Id, string Address, IReadOnlyDictionary<string, int> Ports, bool Healthy);
 
-/// <summary>All cores, from a file that the cluster renders: a new one is known at once and nothing restarts.</summary>
+/// <summary>The list of cores, read from a file that the cluster renders. New cores appear without a restart.</summary>
 internal sealed class CoreList
 {
     private readonly string _file;
@@ -17,9 +17,9 @@ internal sealed class CoreList
         Read();
     }
 
-    /// <summary>Those that take requests.</summary>
+    /// <summary>The cores that can serve requests.</summary>
     public IEnumerable<Core> Healthy => _all.Where(core => core.Healthy);
 
-    /// <summary>The file is always whole: the cluster replaces it in one step.</summary>
+    /// <summary>Reloads the file. It is never partly written, because the cluster replaces it atomically.</summary>
     public void Read() => _all = JsonSerializer.Deserialize<IReadOnlyList<Core>>(File.ReadAllText(_file), JsonSerializerOptions.Web)!;
 }

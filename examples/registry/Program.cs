@@ -3,14 +3,14 @@ using System.Net;
 using System.Runtime.InteropServices;
 using Pryvd.Examples.Registry;
 
-// What the cluster gives: an address, a port, a file with all cores, and the socket of the daemon, which knows where users live.
+// The cluster provides an address, a port, a file that lists the cores, and the daemon's socket for looking up users.
 var address = IPAddress.Parse(Environment.GetEnvironmentVariable("PRYVD_BIND") ?? "127.0.0.1");
 var port = int.Parse(Environment.GetEnvironmentVariable("PRYVD_PORT_HTTP") ?? "8081", CultureInfo.InvariantCulture);
 var file = Path.Combine(Environment.GetEnvironmentVariable("PRYVD_FILES") ?? ".", "cores.json");
 var cores = new CoreList(file);
 using var users = new UserDirectory(Environment.GetEnvironmentVariable("PRYVD_SOCKET") ?? "/run/pryvd/pryvd.sock");
 
-// The signal that registry.yaml asks for when the file has changed. Without a handler it would end the process.
+// registry.yaml requests SIGHUP when the file changes. Without a handler, the signal would terminate the process.
 using var changed = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
 {
     signal.Cancel = true;

@@ -4,12 +4,12 @@ using System.Text.Json;
 
 namespace Pryvd.Examples.Registry;
 
-/// <summary>A core that has a user, and how it is reached.</summary>
+/// <summary>The core that holds a user, and its URL.</summary>
 internal sealed record UserCore(string Id, string Url);
 
 /// <summary>
-/// Which core has which user: the cluster knows, and gives new users a core. The daemon on this machine answers look-ups from its own copy, also
-/// without a leader. Its local socket takes JSON over HTTP; a client of gRPC would do as well.
+/// Looks up users in the cluster, which also assigns new users to cores. The local daemon answers lookups from its own state,
+/// even without a leader. This class uses JSON over HTTP on the local socket; gRPC would work too.
 /// </summary>
 internal sealed class UserDirectory(string socket) : IDisposable
 {
@@ -26,7 +26,7 @@ internal sealed class UserDirectory(string socket) : IDisposable
     })
     { BaseAddress = new Uri("http://localhost/v1/Users/"), Timeout = TimeSpan.FromSeconds(5) };
 
-    /// <summary>Null when there is no such user.</summary>
+    /// <summary>Returns null if the user does not exist.</summary>
     public async Task<UserCore?> FindAsync(string user, CancellationToken cancel)
     {
         using var answer = await _cluster.GetAsync(new Uri($"GetUser?component={Component}&name={Uri.EscapeDataString(user)}", UriKind.Relative), cancel);
@@ -41,7 +41,7 @@ internal sealed class UserDirectory(string socket) : IDisposable
         return new UserCore(home.GetProperty("user").GetProperty("instance").GetString()!, url.Uri.GetLeftPart(UriPartial.Authority));
     }
 
-    /// <summary>Gives a new user a core, and makes it known there; both may be repeated. Null when no core takes one now.</summary>
+    /// <summary>Assigns a new user to a core and creates the user there. Safe to retry. Returns null if no core is available.</summary>
     public async Task<UserCore?> CreateAsync(string user, CancellationToken cancel)
     {
         var request = new { component = Component, skipKnown = true, users = new[] { new { name = user } } };

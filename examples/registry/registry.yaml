@@ -1,8 +1,8 @@
-# Says which core holds a user, as the cluster knows it. It keeps nothing, so it may run anywhere, and as often as you like.
+# Tells clients which core holds a user. It is stateless, so any number of instances can run on any node.
 component: registry
-artifact: bin/registry.tar.gz      # made by `make build`
+artifact: bin/registry.tar.gz      # built by `make build`
 command: [./registry]
-# The list of cores is made anew when there is another one, or when one gets well or unwell. The registry reads it again and goes on.
+# The list of cores is rendered again when a core is added or its health changes. The registry reloads it without a restart.
 files:
   - path: cores.json
     template: "{{ instances.core | json }}"

@@ -1,25 +1,26 @@
-# Machines that join by themselves: each gets a token of its own and the cloud-init recipe beside this folder. What makes machines differs by provider: put
-# its resource in place of terraform_data.machine. The tokens are made before the machines, on a node:
+# Machines that join a cluster automatically. Each gets its own token and a configuration like ../cloud-init/node.yaml. Replace
+# terraform_data.machine with your provider's machine resource.
+# Create the tokens first, on any node:
 #   for i in 4 5 6; do pryvd token create --ttl 1h | head -n 1; done
 variable "peers" {
-  description = "Addresses of members that are there"
+  description = "Addresses of existing members"
   type        = list(string)
 }
 
 variable "tokens" {
-  description = "A join token for each new machine, by its name"
+  description = "A join token for each new machine, keyed by machine name"
   type        = map(string)
   sensitive   = true
 }
 
 variable "datacenter" {
-  description = "Where the machines stand; placement spreads over it"
+  description = "Datacenter of the machines; instances are spread across datacenters"
   type        = string
   default     = "default"
 }
 
 locals {
-  # The names alone are no secret, and Terraform makes no resources from a map that is one.
+  # The names are not secret, and Terraform cannot use a sensitive map in for_each.
   user_data = {
     for name in nonsensitive(keys(var.tokens)) : name => join("\n", ["#cloud-config", yamlencode({
       hostname = name
@@ -47,7 +48,7 @@ resource "terraform_data" "machine" {
 }
 
 output "user_data" {
-  description = "For the machines' user data, by name; their image holds the package"
+  description = "User data for each machine, keyed by name; the machine image must contain the package"
   value       = local.user_data
   sensitive   = true
 }

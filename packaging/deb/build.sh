@@ -1,5 +1,5 @@
 #!/bin/sh
-# build.sh BINARY OUT: OUT/pryvd_VERSION-1_ARCH.deb. The same input gives the same bytes.
+# build.sh BINARY OUT: builds OUT/pryvd_VERSION-1_ARCH.deb. The build is reproducible.
 set -eu
 binary=$1 out=$2
 here=$(cd "$(dirname "$0")" && pwd)
@@ -20,7 +20,7 @@ install -m 644 "$here/copyright" "$doc/copyright"
 install -m 644 "$here/lintian-overrides" "$root/usr/share/lintian/overrides/pryvd"
 sed -e "s/@VERSION@/$version/" -e "s/@DATE@/$(LC_ALL=C date -u -R -d "@$SOURCE_DATE_EPOCH")/" "$common/changelog" >"$doc/changelog.Debian"
 gzip -9n "$doc/changelog.Debian"
-# dpkg makes them at install time as for any file, and /run is not for packages.
+# The package contains no runtime directories: postinst creates them, and packages must not ship files in /run.
 install -m 755 "$here/postinst" "$here/prerm" "$here/postrm" "$root/DEBIAN/"
 echo /etc/pryvd/pryvd.yaml >"$root/DEBIAN/conffiles"
 size=$(du -sk --apparent-size --exclude=DEBIAN "$root" | cut -f1)
@@ -30,5 +30,6 @@ chmod 644 "$root/DEBIAN/control" "$root/DEBIAN/conffiles" "$root/DEBIAN/md5sums"
 find "$root" -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +
 
 mkdir -p "$out"
-# zstd unpacks ten times as fast as xz: an upgrade's time is mostly that. dpkg knows it from 1.21.18 on (Debian 12), Ubuntu's for longer.
+# Unpacking dominates the upgrade time, and zstd unpacks ten times as fast as xz. Debian's dpkg supports zstd since 1.21.18
+# (Debian 12), and Ubuntu's for longer.
 dpkg-deb --root-owner-group -Zzstd -z9 --threads-max=1 --build "$root" "$out/pryvd_${version}_$arch.deb"

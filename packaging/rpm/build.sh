@@ -1,5 +1,5 @@
 #!/bin/sh
-# build.sh BINARY OUT: OUT/pryvd-VERSION-1.ARCH.rpm, from the same staged tree as the deb. The same input gives the same bytes.
+# build.sh BINARY OUT: builds OUT/pryvd-VERSION-1.ARCH.rpm from the same staged tree as the deb. The build is reproducible.
 set -eu
 binary=$1 out=$2
 here=$(cd "$(dirname "$0")" && pwd)

@@ -1,12 +1,13 @@
 # Built by build.sh, which defines pryvd_version, pryvd_stage and pryvd_date.
 
-# One file with the .NET runtime: strip would cut off the assemblies behind the ELF image, and there is nothing to debug in it.
+# The program is one file that includes the .NET runtime. strip would remove the assemblies after the ELF image, and there are no
+# debug symbols to extract.
 %global debug_package %{nil}
 %global __os_install_post %{nil}
 %global _build_id_links none
-# Unpacking is most of an upgrade's time.
+# Use zstd, because unpacking dominates the upgrade time.
 %global _binary_payload w9.zstdio
-# The same input gives the same bytes.
+# Make the build reproducible.
 %global _buildhost reproducible
 %global use_source_date_epoch_as_buildtime 1
 %global clamp_mtime_to_source_date_epoch 1
@@ -20,7 +21,7 @@ Group: System Environment/Daemons
 Requires: systemd
 Requires: rsync
 Requires: libsqlite3.so.0()(64bit)
-# Fedora's name, or openSUSE's.
+# Fedora and openSUSE use different package names.
 Requires: (sqlite-libs >= 3.28 or libsqlite3-0 >= 3.28)
 Requires: libssl.so.3()(64bit)
 Requires: libc.so.6(GLIBC_2.28)(64bit)
@@ -32,15 +33,15 @@ Packager: The pryvd authors <maintainers@pryvd.invalid>
 AutoReq: no
 
 %description
-Every machine runs the same program. Members, variables and events are kept in
-a replicated log, so that a node that is restarted, replaced or wiped gets
-everything back from its peers. No outside database, scheduler or service
+Every machine runs the same program. Members, variables and events are stored
+in a replicated log, so a node that is restarted, replaced or wiped recovers
+its state from its peers. No external database, scheduler or service
 discovery is needed.
 
-The package starts the daemon, which is in no cluster until "pryvd init" makes
-one or "pryvd join" joins one.
+The package starts the daemon. Run "pryvd init" to create a cluster, or
+"pryvd join" to join an existing one.
 
-Components need a kernel from 5.3 on.
+Running components requires Linux 5.3 or later.
 
 %install
 cp -a %{pryvd_stage}/. %{buildroot}
@@ -84,10 +85,11 @@ if [ $1 -eq 1 ]; then
 fi
 
 %preun
-# At removal, not at an upgrade. Stopping the guard leaves what it has started; removing the program ends it.
+# This runs only on removal, not on upgrade. Stopping the guard normally leaves its instances running; on removal they must stop
+# too.
 if [ $1 -eq 0 ] && [ -d /run/systemd/system ]; then
   systemctl --no-reload disable --now pryvd.service >/dev/null 2>&1 || :
-  # Instances that are units of their own, all of them in one slice.
+  # This slice contains all instances that run as systemd units.
   systemctl stop pryvd.slice >/dev/null 2>&1 || :
   mkdir -p /run/systemd/system/pryvd-guard.service.d
   printf '[Service]\nKillMode=control-group\nTimeoutStopSec=20s\n' >/run/systemd/system/pryvd-guard.service.d/removal.conf
@@ -97,23 +99,23 @@ if [ $1 -eq 0 ] && [ -d /run/systemd/system ]; then
 fi
 
 %posttrans
-# An upgrade restarts the daemon, a planned stop: it hands leadership over first. The guard, and with it what the cluster runs here, goes on.
+# An upgrade restarts the daemon, which first transfers leadership. The guard and the instances keep running.
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload || :
   for unit in pryvd-guard.service pryvd.service; do
     if systemctl --quiet is-enabled $unit; then
       if [ $unit = pryvd.service ]; then action=restart; else action=start; fi
-      systemctl $action $unit || echo "$unit does not run; the reason: journalctl -u $unit -n 20" >&2
+      systemctl $action $unit || echo "$unit failed to start. For the reason, run: journalctl -u $unit -n 20" >&2
     fi
   done
 fi
 
 %postun
-# Edited configuration and /var/lib/pryvd stay; there is no purge here, see docs/operating.md.
+# An edited configuration and /var/lib/pryvd are kept. RPM has no purge; the manual describes how to delete them.
 if [ $1 -eq 0 ] && [ -d /run/systemd/system ]; then
   systemctl daemon-reload || :
 fi
 
 %changelog
 * %{pryvd_date} The pryvd authors <maintainers@pryvd.invalid> - %{pryvd_version}-1
-- See the releases of the project for what changed in this version.
+- See the project's releases for the changes in this version.

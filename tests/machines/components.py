@@ -1,7 +1,7 @@
-"""Components on the machines: a small server, started by either driver."""
+"""Test components for the booted machines: a small server that runs under either driver."""
 from lab import until
 
-# Perl is in every Debian. A server that says which instance and process it is, and one that wants no end.
+# Every Debian system has Perl. The server reports its instance and process id. With a second argument it ignores SIGTERM.
 SERVE = r"""#!/usr/bin/perl
 use strict; use IO::Socket::INET; $| = 1;
 $SIG{TERM} = 'IGNORE' if $ARGV[1];
@@ -43,7 +43,7 @@ routes: {{ {self.host}: http }}
         return machine.json("component", "show", self.name, "--stale")["component"]["instances"]
 
     def healthy(self, machine, patience=60):
-        """Waits until all are; where they are."""
+        """Waits until all instances are healthy, and returns the node of each."""
         def all_are():
             found = [i for i in self.instances(machine) if i["state"] == "healthy"]
             return found if len(found) == self.count else None
@@ -51,17 +51,17 @@ routes: {{ {self.host}: http }}
         return {i["id"]: i["node"] for i in until(f"{self.count} of {self.name} are healthy", all_are, patience)}
 
     def targets(self, machine):
-        """What its host name leads to, as this machine knows it without a leader."""
+        """Returns the targets of the component's route from this machine's local state, which needs no leader."""
         routes = machine.json("route", "list")["routes"]
         return next(route for route in routes if route["host"] == self.host)["targets"]
 
     def answers(self, machine):
-        """What each target says when it is called from this machine."""
+        """Returns the response of each target to a request from this machine."""
         return {t["instance"]: machine.sh(f"exec 3<>/dev/tcp/{t['address']}/{t['port']}; printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3; tail -n 1 <&3").stdout.strip() for t in self.targets(machine)}
 
 
 class Database:
-    """One instance on one machine. SIGINT makes it write what it has, which takes four seconds; SIGTERM it does not know."""
+    """One instance on one machine. On SIGINT it takes four seconds to save its data. It ignores SIGTERM."""
 
     def __init__(self, machine, home, driver, image=None):
         self.name = f"db-{driver}"
@@ -87,7 +87,7 @@ routes: {{ {self.host}: sql }}
 
 
 def running(machine):
-    """Instance → the pids of its processes with their start times, by what stands in their environment."""
+    """Maps each instance to the pids and start times of its processes, identified by their environment."""
     script = r"""for folder in /proc/[0-9]*; do
       name=$(tr '\0' '\n' 2>/dev/null <$folder/environ | sed -n 's/^PRYVD_INSTANCE=//p') && [ -n "$name" ] && tail=$(sed 's/.*) //' $folder/stat 2>/dev/null) || continue
       set -- $tail; echo "$name ${folder#/proc/} ${20}"

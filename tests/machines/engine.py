@@ -1,4 +1,4 @@
-"""A container engine for a machine: this one's podman with what it takes, and an image of one program."""
+"""Installs a container engine in a machine: the host's podman with its dependencies, and a minimal image."""
 
 import pathlib
 import shutil
@@ -9,7 +9,7 @@ SHELL = pathlib.Path("/bin/busybox")
 UNITS = ["podman.socket", "podman.service"]
 IMAGE = "localhost/tiny:1"
 
-# Limits that containers may take in a machine like this, which has no control groups of its own to give away.
+# Container limits that work in a test machine, which cannot delegate control groups.
 SETTINGS = """[containers]
 default_ulimits = ["nofile=1000:1000", "nproc=1000:1000"]
 [engine]
@@ -18,7 +18,7 @@ cgroup_manager = "cgroupfs"
 events_logger = "file"
 """
 
-# The machine's own files are an overlay, which cannot hold another one.
+# The machine's root is an overlay file system, which cannot hold another overlay.
 STORAGE = """[storage]
 driver = "vfs"
 runroot = "/run/containers/storage"
@@ -27,12 +27,12 @@ graphroot = "/var/lib/containers/storage"
 
 
 def missing():
-    """What is not installed here; None when containers can run."""
+    """Returns the first required program that the host lacks, or None if containers can run."""
     return next((str(path) for path in [*PROGRAMS, SHELL] if not pathlib.Path(path).exists()), None)
 
 
 def allow(machine):
-    """Lets it make control groups, after each boot: containers have some."""
+    """Allows the machine to create the control groups that containers need. Call it after each boot."""
     script = "for group in $(awk '$3 == \"cgroup\" && $4 ~ /^ro/ {print $2}' /proc/mounts); do mount -o remount,rw,bind $group; done"
     subprocess.run(["nsenter", "-t", str(machine.leader_pid), "-m", "-p", "-r", "-w", "sh", "-c", script], check=True)
 

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs what packages are built and checked with, and what machines are booted with. Does nothing where it is there.
+# Installs the tools for building and checking packages and for booting machines, unless they are already installed.
 set -eu
 
 packages=""
@@ -20,9 +20,9 @@ need cloud-init cloud-init
 /usr/bin/python3 -c 'import yaml' 2>/dev/null || packages="$packages python3-yaml"
 
 if [ -n "$packages" ]; then
-    # It is here to check a file, not to set up this machine at its next boot.
+    # cloud-init is only used to validate files. It must not configure this host at the next boot.
     case "$packages" in *cloud-init*) mkdir -p /etc/cloud && touch /etc/cloud/cloud-init.disabled ;; esac
     apt-get update -q
-    # shellcheck disable=SC2086 # a list of names, split on purpose
+    # shellcheck disable=SC2086 # word splitting is intended
     DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends $packages
 fi

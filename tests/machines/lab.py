@@ -18,16 +18,16 @@ TESTS = REPO / "tests/Pryvd.Tests/bin/Release/net10.0"
 OUT = pathlib.Path(os.environ.get("PRYVD_MACHINES", REPO / "out/machines"))
 
 
-# Between two looks at a condition in another machine, of which nothing tells. Each wait has a deadline.
+# Polling interval in seconds for conditions inside a machine. Every wait has a deadline.
 PACE = 0.05
 
 
 class Failed(AssertionError):
-    """A command in a machine did not end as it should have."""
+    """A command in a machine exited with an unexpected code."""
 
 
 def until(what, condition, patience=30.0):
-    """Waits until the condition gives something true, and returns it; a probe that fails counts as not yet."""
+    """Waits until the condition returns a true value, and returns that value. A failed probe is retried."""
     deadline = time.monotonic() + patience
     last = None
     while time.monotonic() < deadline:
@@ -35,15 +35,15 @@ def until(what, condition, patience=30.0):
             if found := condition():
                 return found
         except (Failed, subprocess.SubprocessError) as failure:
-            last = failure  # Said below if it stays so.
+            last = failure  # Reported below on timeout.
         time.sleep(PACE)
-    raise AssertionError(f"after {patience} s still not so: {what}" + (f"; last: {last}" if last else ""))
+    raise AssertionError(f"timed out after {patience} s waiting until {what}" + (f"; last error: {last}" if last else ""))
 
 
 def package(build, kind="deb"):
     """The package of one of the two builds, `old` or `new`."""
     found = sorted((OUT / build).glob(f"*.{kind}"))
-    assert len(found) == 1, f"{OUT / build} holds {len(found)} packages of kind {kind}; make e2e-machines makes one"
+    assert len(found) == 1, f"{OUT / build} holds {len(found)} packages of kind {kind}; make e2e-machines builds one"
     return found[0]
 
 
@@ -54,7 +54,8 @@ class Machine:
         self._namespace = f"{lab.prefix}-{number}"
         self._folder = lab.folder / self.name
         self.root = self._folder / "root"
-        # Of this machine and run alone. SQLite follows /proc/PID/root to / and opens it here, where a later run would find what was installed.
+        # The path is unique to this machine and run. SQLite resolves /proc/PID/root to / and opens the database on the host,
+        # where a later run would otherwise find the installed packages.
         self.rpm_database = f"/var/lib/rpm-{self._namespace}"
         os.mkdir(self.rpm_database)
         written = self._folder / "disk"
@@ -80,12 +81,12 @@ class Machine:
 
     @property
     def leader_pid(self):
-        """Of its PID 1, as it is numbered here."""
+        """The host's pid for the machine's PID 1."""
         return self._leader
 
     @property
     def socket(self):
-        """The daemon's socket, as this machine here reaches it."""
+        """The path of the daemon's socket as seen from the host."""
         return f"/proc/{self._leader}/root/run/pryvd/pryvd.sock"
 
     def boot(self):
@@ -93,7 +94,7 @@ class Machine:
         self._nspawn, self._leader = map(int, line.split())
 
     def power_off(self):
-        """An orderly end: systemd stops all services."""
+        """Shuts down cleanly: systemd stops all services."""
         self.begin_power_off()
         self.wait_off()
 
@@ -104,19 +105,19 @@ class Machine:
         self._gone()
 
     def boot_again(self):
-        """Switches it on if it has restarted itself, as its firmware would."""
+        """Boots the machine again if it has requested a reboot, as firmware would."""
         if self.is_on and not self._runs():
             self._gone()
             self.boot()
 
     def pull_the_plug(self):
-        """All its processes die at once."""
+        """Simulates a power loss by killing all of the machine's processes."""
         os.kill(self._leader, signal.SIGKILL)
         self._gone()
 
     @contextlib.contextmanager
     def tree(self, place, source):
-        """A folder of this machine here, seen there from the next boot on."""
+        """Bind-mounts a host directory into the machine. The mount is visible after the next boot."""
         inside = self.root / place.lstrip("/")
         inside.mkdir(parents=True)
         subprocess.run(["mount", "--bind", "-o", "ro", source, inside], check=True)
@@ -133,7 +134,7 @@ class Machine:
         subprocess.run([HERE / "machine.sh", "forget", self._namespace], check=False)
 
     def run(self, *command, check=True, code=None, timeout=120, env=None):
-        """Runs a command inside; `code` is the exit code that is expected instead of 0."""
+        """Runs a command in the machine. `code` is the expected exit code if it is not 0."""
         inside = ["nsenter", "-t", str(self._leader), "-m", "-u", "-i", "-p", "-n", "-C", "-r", "-w"]
         environment = ["env", "-i", "HOME=/root", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C.UTF-8", "DEBIAN_FRONTEND=noninteractive"]
         settings = [f"{name}={value}" for name, value in (env or {}).items()]
@@ -148,7 +149,7 @@ class Machine:
         return self.run("bash", "-euo", "pipefail", "-c", script, **more)
 
     def start(self, *command):
-        """Starts a command inside and waits for nothing."""
+        """Starts a command in the machine without waiting for it."""
         inside = ["nsenter", "-t", str(self._leader), "-m", "-u", "-i", "-p", "-n", "-C", "-r", "-w"]
         return subprocess.Popen(inside + [str(part) for part in command], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
@@ -181,7 +182,8 @@ class Machine:
         return self.run("dpkg", "-i", self.give(package(build)))
 
     def rpm(self, *arguments):
-        """This machine's rpm on the files of that one, which has none; scriptlets see its systemd. Debian's packages are not in its database."""
+        """Runs the host's rpm on the machine's files, because the machine has no rpm. Scriptlets see the machine's systemd.
+        Debian packages are not in the rpm database."""
         inside = ["nsenter", "-t", str(self._leader), "-u", "-i", "-p", "-n", "-C"] if self.is_on else []
         root = f"/proc/{self._leader}/root" if self.is_on else str(self.root)
         done = subprocess.run(
@@ -195,7 +197,7 @@ class Machine:
         return self.run("journalctl", "-u", unit, "--no-pager", "-o", "cat").stdout
 
     def fatal_lines(self, unit="pryvd"):
-        """What the daemon said of its own failures, shortened."""
+        """Returns the daemon's fatal log lines, truncated."""
         return [line[:1000] for line in self.run("journalctl", "-u", unit, "--no-pager", "-o", "cat", "-g", '"level":"fatal"', check=False).stdout.splitlines() if line.startswith("{")]
 
     def pid(self, unit="pryvd"):
@@ -205,7 +207,7 @@ class Machine:
         return self.run("systemctl", "is-active", unit, check=False).stdout.strip() == "active"
 
     def _runs(self):
-        # The parent is the script that booted it, which has ended; init reaps.
+        # The boot script that started the process has exited, so init reaps it.
         return os.path.exists(f"/proc/{self._nspawn}") and open(f"/proc/{self._nspawn}/stat").read().split(") ")[1][0] != "Z"
 
     def _gone(self):
@@ -214,12 +216,12 @@ class Machine:
 
 
 class Lab:
-    """Some machines on one switch; everything is gone afterwards."""
+    """A set of machines on one bridge. close() removes them all."""
 
     _made = 0
 
     def __init__(self, machines, disk=0):
-        """With a disk of so many MiB for all that is written on a machine; 0 for as much as there is here."""
+        """`disk` is the size of each machine's writable disk in MiB; 0 uses the host's disk without a limit."""
         Lab._made += 1
         self.prefix = f"pm{os.getpid()}x{Lab._made}"
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="pryvd-machines-", dir=OUT))
@@ -231,7 +233,7 @@ class Lab:
             for machine in self.machines:
                 machine.boot()
         except BaseException:
-            # Nobody has it yet who could close it; an interrupt must not leave machines behind either.
+            # The caller has no reference to close yet. Clean up here, also after an interrupt.
             self.close()
             raise
 
@@ -245,7 +247,7 @@ class Lab:
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def install(self, build="new"):
-        """On all machines at once, as an operator's tool would."""
+        """Installs the package on all machines in parallel, as a deployment tool would."""
         waiting = [(m, m.start("dpkg", "-i", m.give(package(build)))) for m in self.machines]
         for machine, process in waiting:
             said = process.communicate(timeout=120)[0]
@@ -253,7 +255,8 @@ class Lab:
                 raise Failed(f"{machine.name}: dpkg -i: {said}")
 
     def form(self, observers=0):
-        """init on the first, join on the others with its address; returns when all vote but for the last ones, which observe."""
+        """Runs init on the first machine and join on the others. The last `observers` machines join as observers. Returns when
+        all others are voters."""
         voters = self.machines[:len(self.machines) - observers]
         self.machines[0].json("init", "--cluster", "prod")
         for machine in self.machines[1:]:
@@ -262,7 +265,7 @@ class Lab:
         self.settled(*voters)
 
     def settled(self, *machines, patience=60):
-        """Every one of these serves, and sees a quorum and all of them."""
+        """Waits until each of the machines is running, has a quorum and lists all of them as voters."""
         wanted = machines or [m for m in self.machines if m.is_on]
         names = {m.name for m in wanted}
 

@@ -1,8 +1,8 @@
 #!/bin/bash
-# A machine with systemd as PID 1 over a Debian tree, in a network namespace of its own.
-#   machine.sh tree TREE           makes the tree, once; about a minute
+# Runs a machine with systemd as PID 1 on a Debian tree, in its own network namespace.
+#   machine.sh tree TREE           creates the tree if it is missing; takes about a minute
 #   machine.sh boot ROOT NS        boots the files in ROOT in namespace NS; prints the pids of systemd-nspawn and of the machine's PID 1
-#   machine.sh forget NS           removes what a machine that is off has left on this one
+#   machine.sh forget NS           removes the control groups that a stopped machine left on the host
 set -eu
 verb=$1
 shift
@@ -10,14 +10,14 @@ shift
 tree() {
   local tree=$1 mirror suite
   [ ! -e "$tree/.complete" ] || [ ! -e "$tree/usr/bin/restic" ] || return 0
-  # shellcheck source=/dev/null # the system's own
+  # shellcheck source=/dev/null # provided by the host
   suite=$(. /etc/os-release && echo "${VERSION_CODENAME:-bookworm}")
   mirror=$(cat /etc/apt/sources.list /etc/apt/sources.list.d/debian.sources 2>/dev/null | sed -n 's/^URIs: *\(http[^ ]*\).*/\1/p; s/^deb \(\[[^]]*\] \)\{0,1\}\(http[^ ]*\) .*/\2/p' | head -n1)
   rm -rf "$tree"
   mkdir -p "$(dirname "$tree")"
   debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,iproute2,procps,libsqlite3-0,libssl3,libstdc++6,rsync,restic "$suite" "$tree" "${mirror:-http://deb.debian.org/debian}" >&2
   rm -rf "$tree"/var/cache/apt/archives/*.deb
-  # What a machine without a console and a way out has no use for.
+  # These units are useless without a console and Internet access.
   chroot "$tree" systemctl mask -q console-getty.service systemd-logind.service apt-daily.timer apt-daily-upgrade.timer
   touch "$tree/.complete"
 }
@@ -26,7 +26,7 @@ inside() { nsenter -t "$1" -m -u -i -p -n -C -r -w "${@:2}"; }
 
 boot() {
   local root=$1 ns=$2 nspawn leader
-  # A machine without cgroups of its own would take this one's for its own.
+  # Give the machine its own cgroups. Otherwise its systemd would manage those of the host.
   for hierarchy in systemd unified memory; do
     [ ! -d "/sys/fs/cgroup/$hierarchy" ] || mkdir -p "/sys/fs/cgroup/$hierarchy/$ns"
   done

@@ -1,4 +1,4 @@
-"""What the tests on booted machines share."""
+"""The base class of the tests on booted machines."""
 
 import time
 import unittest
@@ -18,7 +18,7 @@ class OnMachines(unittest.TestCase):
         return made
 
     def components(self, machine, *names, **more):
-        """One by each driver for each of the names, applied and healthy."""
+        """Applies one component per name and driver, and waits until all are healthy."""
         made = [Component(machine, f"{name}-{driver}", driver, **more).apply(machine) for name in names for driver in ("process", "systemd")]
         for component in made:
             component.healthy(machine)
@@ -31,7 +31,7 @@ class OnMachines(unittest.TestCase):
         lab.until(f"the log of {machine.name} says: {text}", lambda: text in machine.log())
 
     def assert_counts(self, writers, machines):
-        """Value and version are the number of acknowledged writes: each is there, none counted twice."""
+        """Checks that value and version equal the number of acknowledged writes, so no write was lost or applied twice."""
         self.assertEqual([], writers.surprises)
         for machine in machines:
             found = {v["key"]: v for v in machine.json("var", "list")["vars"]}

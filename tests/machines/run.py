@@ -1,5 +1,5 @@
-"""run.py FOLDER MODULE...: runs the tests, and leaves their numbers in FOLDER for the totals of tests/totals.py. A module may be followed by .Class.test.
-TEST_PART=1/2 takes every other class of those that boot machines."""
+"""run.py FOLDER MODULE...: runs the tests and writes their counts to FOLDER for tests/totals.py. MODULE may end in .Class.test.
+TEST_PART=1/2 selects every second class of those that boot machines."""
 
 import io
 import json
@@ -13,7 +13,7 @@ from on_machines import OnMachines
 
 
 def classes_of(names):
-    """Tests by their class: those that can run beside others, and those that measure."""
+    """Groups the tests by class, in two lists: classes that can run in parallel, and classes that measure time and run alone."""
     found = {}
     suites = [unittest.defaultTestLoader.loadTestsFromNames(names)]
     while suites:

@@ -1,4 +1,4 @@
-"""M14: disks of booted machines that fill up while clients write. Each machine has a small one for all that is written there."""
+"""M14: the disks of booted machines fill up while clients write. Each machine has one small disk for all writes."""
 
 import time
 
@@ -8,7 +8,7 @@ from writers import Writers
 
 
 class Filling(OnMachines):
-    # What fills a disk, and what makes room again.
+    # Pairs of commands: the first fills the disk, and the second frees the space.
     WAYS = {
         "a service": ("pryvd component apply /root/filler.yaml --yes --detach", "rm /var/lib/pryvd/homes/filler/0/data"),
         "a log": ("yes 'something went wrong' >/var/log/large.log || true", "rm /var/log/large.log"),
@@ -44,11 +44,11 @@ constraints: [{{ tag: node, is: {full.name} }}]
         lab.until(f"{asked.name} says that the disk of {full.name} is full", lambda: f"disk of {full.name} is full" in asked.pryvd("status").stdout)
         others = [i for i in range(len(writers.acknowledged)) if site.machines[i % len(site.machines)] is not full]
         before = list(writers.acknowledged)
-        lab.until("clients of the others write on", lambda: all(writers.acknowledged[i] > before[i] + 20 for i in others))
+        lab.until("clients of the other nodes continue to write", lambda: all(writers.acknowledged[i] > before[i] + 20 for i in others))
         self.assertNotRegex(asked.pryvd("status").stdout, r"\bdead\b|decommission|raft recover")
 
         full.sh(end)
-        lab.until("nobody speaks of its disk any more", lambda: "disk of" not in asked.pryvd("status").stdout, patience=60)
+        lab.until("the disk warning has cleared", lambda: "disk of" not in asked.pryvd("status").stdout, patience=60)
         before = list(writers.acknowledged)
         lab.until("all clients write", lambda: all(now > then for now, then in zip(writers.acknowledged, before)))
-        self.measured(f"{way} filled the disk of {full.name}, and it is well again", f"{seconds_since(began):.1f} s")
+        self.measured(f"{way} filled the disk of {full.name}, time until recovery", f"{seconds_since(began):.1f} s")

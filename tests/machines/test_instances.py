@@ -1,4 +1,4 @@
-"""What becomes of instances on booted machines, and what they may do there: invariant 9, H1."""
+"""Invariant 9, H1: the lifecycle and privileges of instances on booted machines."""
 
 import time
 import unittest
@@ -22,20 +22,20 @@ class GoingDown(OnMachines):
         databases = [Database(asked, lost, driver) for driver in ("process", "systemd")]
         lab.until("the databases are routed", lambda: all(d.is_routed(asked) for d in databases))
 
-        # A leader gives nothing away before it has led for as long as a lease of another may be good.
+        # A new leader reassigns no instance until all leases granted by an earlier leader have expired.
         lab.until("the leader has led for long enough", lambda: seconds_since(formed) > 12)
         start = time.monotonic()
         lost.begin_power_off()
-        lab.until("nobody is sent there any more", lambda: not any(d.is_routed(asked) for d in databases), patience=4)
+        lab.until("the routes exclude the machine", lambda: not any(d.is_routed(asked) for d in databases), patience=4)
         self.measured("from poweroff to routes without the machine", f"{seconds_since(start):.1f} s")
-        self.assertEqual([], [d.name for d in databases if lost.has(d.saved)], "they are stopped after that")
+        self.assertEqual([], [d.name for d in databases if lost.has(d.saved)], "instances stop only after they have left the routes")
         for component in movers:
             lab.until(f"{component.name} is elsewhere", lambda c=component: len(c.targets(asked)) == 3 and lost.name not in {t["node"] for t in c.targets(asked)})
         took = seconds_since(start)
-        self.measured("from poweroff to all that may move healthy elsewhere, at a dead timeout of 10 s", f"{took:.1f} s")
-        self.assertLess(took, 10, "nobody waits for the node to fall silent")
+        self.measured("from poweroff until all movable instances are healthy on other nodes, at a dead timeout of 10 s", f"{took:.1f} s")
+        self.assertLess(took, 10, "failover must not wait for the dead timeout")
         lost.wait_off()
-        self.assertEqual([True, True], [lost.has(d.saved) for d in databases], "each had its own signal and the time that it needs")
+        self.assertEqual([True, True], [lost.has(d.saved) for d in databases], "each instance gets its stop signal and grace period")
         self.assertIn("its machine goes down", asked.pryvd("event", "list").stdout)
 
         lost.boot()
@@ -65,12 +65,12 @@ class GoingDown(OnMachines):
         database = Database(machine, machine, "container", engine.IMAGE)
         lab.until("it is routed", lambda: database.is_routed(machine))
         machine.power_off()
-        self.assertTrue(machine.has(database.saved), "it had its own signal and the time that it needs")
+        self.assertTrue(machine.has(database.saved), "the container gets its stop signal and grace period")
 
         machine.boot()
         engine.allow(machine)
         lab.until("it runs again", lambda: database.is_routed(machine), patience=60)
-        self.assertEqual(1, len(machine.run("podman", "ps", "--all", "--quiet").stdout.split()), "nothing is left of the run before")
+        self.assertEqual(1, len(machine.run("podman", "ps", "--all", "--quiet").stdout.split()), "the container of the previous run is removed")
         self.assertIn("its machine goes down", machine.pryvd("event", "list").stdout)
 
 
@@ -105,7 +105,7 @@ class Checking(OnMachines):
         machine = self.machines(1)[0]
         machine.install()
         machine.pryvd("init")
-        # The daemon's own processes may gain no rights, which sudo, and programs that change their group, need.
+        # Children of the daemon cannot gain privileges, but sudo and setgid programs need to.
         machine.write("/root/rights.yaml", """component: rights
 prepare: [[/bin/sh, -c, "echo prepared by $(id -un); sleep 100000 &"]]
 command: [sleep, "100000"]
@@ -124,7 +124,7 @@ checks: [{ command: [/bin/sh, -c, "echo >>/var/tmp/checks; setsid sleep 4711 & e
         lab.until("it was checked ten times", lambda: len(machine.read("/var/tmp/checks").splitlines()) > 10 if machine.has("/var/tmp/checks") else False)
         self.assertLess(len(self.left(machine)), 5)
         machine.pryvd("component", "delete", "hangs", "--yes")
-        lab.until("nothing is left of its checks", lambda: not self.left(machine))
+        lab.until("no check process remains", lambda: not self.left(machine))
 
     def test_R8_the_program_of_the_package_makes_files_from_all_that_templates_see(self):
         machine = self.machines(1)[0]

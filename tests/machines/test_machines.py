@@ -1,4 +1,4 @@
-"""Booted machines: G1, G2, M1, M3, M13, R1, R8, H2, H4. Each test has machines of its own, bare but for what a Debian with systemd has."""
+"""Booted machines: G1, G2, M1, M3, M13, R1, R8, H2, H4. Each test gets its own machines with a minimal Debian and systemd."""
 
 import re
 import subprocess
@@ -9,10 +9,11 @@ import lab
 from components import Component, running
 from on_machines import OnMachines, seconds_since
 from operating import Walk
-from test_instances import Checking, GoingDown, Moving  # noqa: F401: they run with these.
+from test_instances import Checking, GoingDown, Moving  # noqa: F401: imported so that they run with this module.
 from writers import Writers
 
-# By `systemd-analyze security`: 0 is locked in, 10 is open. The unit says why each of what is left stays.
+# The score of `systemd-analyze security`, from 0 (fully restricted) to 10 (unrestricted). The unit file explains each omitted
+# restriction.
 MOST_EXPOSED = 3.3
 
 
@@ -47,9 +48,9 @@ class Installing(OnMachines):
         self.assertRegex(kept["StatusText"], r"^n1 is (leader|voter) of prod, n\d leads in term \d+$")
         self.assertEqual("660 root pryvd", machine.run("stat", "-c", "%a %U %G", "/run/pryvd/pryvd.sock").stdout.strip())
         self.assertEqual("711 root", machine.run("stat", "-c", "%a %U", "/var/lib/pryvd").stdout.strip())
-        # But for the name of the database that counts, and the daemon's pid.
+        # The exceptions are CURRENT, which names the active database, and LOCK, which holds the daemon's pid.
         open_to_others = machine.sh("find /var/lib/pryvd -mindepth 1 -maxdepth 1 -perm /077 ! -name CURRENT ! -name LOCK -printf '%f %m\\n'").stdout
-        self.assertEqual("", open_to_others, "state, log and keys are for root alone")
+        self.assertEqual("", open_to_others, "only root may access the state, log and keys")
         machine.run("useradd", "stranger")
         self.assertIn("not allowed", machine.run("setpriv", "--reuid=stranger", "--regid=stranger", "--clear-groups", "pryvd", "status", code=1).stderr.lower().replace("permission denied", "not allowed"))
         machine.run("setpriv", "--reuid=stranger", "--regid=pryvd", "--clear-groups", "pryvd", "status")
@@ -81,11 +82,11 @@ class Installing(OnMachines):
 
         said = machine.install().stderr
 
-        self.assertIn("pryvd is installed but does not run", said, "its port is taken, and the installer says so")
+        self.assertIn("pryvd is installed but failed to start", said, "the installer reports the failed start when the port is in use")
         self.assertEqual(pid, machine.pid("other"))
         machine.run(other, "var", "set", "a=1", *at_other)
         machine.run("systemctl", "stop", "other")
-        lab.until("the service comes by itself once the port is free", machine.is_active)
+        lab.until("the service starts automatically once the port is free", machine.is_active)
         self.assertIn("not in a cluster", machine.pryvd("status").stdout)
 
     def test_M1_a_machine_from_an_image_joins_by_itself_at_its_first_start(self):
@@ -101,7 +102,7 @@ class Installing(OnMachines):
         start = time.monotonic()
         image.boot()
         lab.until("it has joined", lambda: len(site[0].status()["members"]) == 2 and image.status()["state"] == "running")
-        self.measured("from power to a member, out of an image", f"{seconds_since(start):.1f} s")
+        self.measured("from booting an image to cluster membership", f"{seconds_since(start):.1f} s")
 
     def test_the_rpm_installs_into_a_tree_and_its_service_starts(self):
         machine = self.machines(1)[0]
@@ -126,20 +127,20 @@ class Installing(OnMachines):
 
         machine.rpm("--nodeps", "-U", lab.package("new", "rpm"))
         self.assertTrue(machine.is_active())
-        self.assertNotEqual(daemon, machine.pid(), "an upgrade restarts the daemon,")
-        self.assertEqual(guard, machine.pid("pryvd-guard"), "and not the guard,")
-        self.assertEqual(before, running(machine), "and no component")
+        self.assertNotEqual(daemon, machine.pid(), "an upgrade restarts the daemon")
+        self.assertEqual(guard, machine.pid("pryvd-guard"), "an upgrade does not restart the guard")
+        self.assertEqual(before, running(machine), "an upgrade does not restart instances")
         self.assertNotIn("0.0.9", machine.pryvd("--version").stdout)
         self.assertEqual("log_level: warning\n", machine.read("/etc/pryvd/pryvd.yaml"))
 
         machine.rpm("-e", "pryvd")
-        self.assertEqual({}, running(machine), "removing the program ends what it runs")
+        self.assertEqual({}, running(machine), "removing the package stops all instances")
         self.assertEqual("", machine.run("pgrep", "-x", "pryvd", check=False).stdout)
         self.assertFalse(machine.has("/usr/bin/pryvd") or machine.has("/etc/systemd/system/multi-user.target.wants/pryvd.service"))
         self.assertTrue(machine.has("/var/lib/pryvd/identity") and machine.has("/etc/pryvd/pryvd.yaml.rpmsave"))
 
         machine.rpm("--nodeps", "-i", lab.package("new", "rpm"))
-        lab.until("installed again, the node is back with what it ran", lambda: set(before) == set(running(machine)), patience=60)
+        lab.until("the reinstalled node runs its instances again", lambda: set(before) == set(running(machine)), patience=60)
 
 
 class Upgrading(OnMachines):
@@ -155,32 +156,32 @@ class Upgrading(OnMachines):
         self.components(site[0], "web")
         self.components(site[0], "mover", home="anywhere")
         before = [running(m) for m in site.machines]
-        self.assertEqual([4] * 3, [len(r) for r in before], "two drivers, and what is held on a lease as well as what is not")
+        self.assertEqual([4] * 3, [len(r) for r in before], "two drivers, each with and without a lease")
         for machine in site.machines:
             machine.give(lab.package("new"))
         self.assertEqual({"0.0.9"}, self.versions(site[0]))
         writers = Writers(site.machines, 6)
-        lab.until("writes go on", lambda: min(writers.acknowledged) > 20)
+        lab.until("writes continue", lambda: min(writers.acknowledged) > 20)
         start = time.monotonic()
         for machine in sorted(site.machines, key=lambda m: m is site.leader(), reverse=True):
             self.upgrade(site, machine)
         took = seconds_since(start)
-        lab.until("writes go on", lambda before=list(writers.acknowledged): all(a > b for a, b in zip(writers.acknowledged, before)))
+        lab.until("writes continue", lambda before=list(writers.acknowledged): all(a > b for a, b in zip(writers.acknowledged, before)))
         pause = writers.stop()
         site.settled()
         self.assert_counts(writers, site.machines)
         self.assertEqual({"new"}, {"old" if v == "0.0.9" else "new" for v in self.versions(site[0])})
         self.assertEqual(guards, [m.pid("pryvd-guard") for m in site.machines], "an upgrade restarts no guard")
-        self.assertEqual(before, [running(m) for m in site.machines], "the same processes, started when they were: an upgrade restarts no component")
+        self.assertEqual(before, [running(m) for m in site.machines], "an upgrade restarts no instance, so pids and start times are unchanged")
         self.assertEqual({"log_level: warning\n"}, {m.read("/etc/pryvd/pryvd.yaml") for m in site.machines})
         self.measured("upgrade of three nodes, one after the other", f"{took:.1f} s, {sum(writers.acknowledged)} writes meanwhile, longest pause {pause * 1000:.0f} ms")
-        # The printed time is the figure; the bound is loose, because tests share the machine.
+        # The printed time is the measurement. The limit is generous because tests share the host.
         self.assertLess(took, 180)
 
     def upgrade(self, site, machine):
         before, leads = machine.pid(), machine is site.leader()
         machine.run("dpkg", "--unpack", f"/root/{lab.package('new').name}")
-        # The program has been replaced under the daemon. It does what it has never done before all the same.
+        # The executable was replaced while the daemon runs. Code that the daemon has not loaded yet must still work.
         self.assertEqual(before, machine.pid())
         machine.pryvd("snapshot", "save", "/root/in-between")
         machine.pryvd("event", "list")
@@ -209,7 +210,7 @@ class Upgrading(OnMachines):
         lab.until("the log says it", lambda: "Install pryvd 9.9.9" in machine.log())
         self.logged(machine, "To go back to 0.0.9")
         machine.write("/var/lib/pryvd/version", '{"format":1,"program":"9.9.9"}')
-        lab.until("it starts by itself once the data is one that it knows", machine.is_active)
+        lab.until("the daemon starts automatically once the data format is supported", machine.is_active)
 
     def test_a_leader_that_is_stopped_hands_leadership_over_first(self):
         site = self.machines(3)
@@ -220,12 +221,12 @@ class Upgrading(OnMachines):
             others = [m for m in site.machines if m is not leader]
             term = leader.status()["term"]
             writers = Writers(others, 4)
-            lab.until("writes go on", lambda: min(writers.acknowledged) > 20)
+            lab.until("writes continue", lambda: min(writers.acknowledged) > 20)
             leader.run("systemctl", "stop", "pryvd")
-            lab.until("writes go on", lambda before=list(writers.acknowledged): all(a > b + 20 for a, b in zip(writers.acknowledged, before)))
+            lab.until("writes continue", lambda before=list(writers.acknowledged): all(a > b + 20 for a, b in zip(writers.acknowledged, before)))
             pause = writers.stop()
             self.logged(leader, "Leadership was handed over before the stop")
-            self.assertEqual(term + 1, others[0].status()["term"], "one election, which nobody had to wait for")
+            self.assertEqual(term + 1, others[0].status()["term"], "the transfer takes exactly one election")
             self.assertEqual([], writers.surprises)
             self.measured("longest pause of writes, the leader stopped as planned", f"{pause * 1000:.0f} ms")
             leader.run("systemctl", "start", "pryvd")
@@ -272,21 +273,21 @@ class Failing(OnMachines):
         stay = self.components(site[0], "web")
         move = self.components(site[0], "mover", home="anywhere")
         writers = Writers([m for m in site.machines if m is not site.leader()], 6)
-        lab.until("writes go on", lambda: min(writers.acknowledged) > 20)
+        lab.until("writes continue", lambda: min(writers.acknowledged) > 20)
         lost = site.leader()
         lost.pull_the_plug()
         gone = time.monotonic()
-        lab.until("another leads", lambda: next(m for m in site.machines if m.is_on).status()["leader"] not in ("", lost.name))
-        lab.until("writes go on", lambda before=list(writers.acknowledged): all(a > b for a, b in zip(writers.acknowledged, before)))
+        lab.until("another node is the leader", lambda: next(m for m in site.machines if m.is_on).status()["leader"] not in ("", lost.name))
+        lab.until("writes continue", lambda before=list(writers.acknowledged): all(a > b for a, b in zip(writers.acknowledged, before)))
         pause = writers.stop()
-        self.measured("longest pause of writes, the leader's power gone", f"{pause * 1000:.0f} ms")
+        self.measured("longest pause of writes, the leader lost power", f"{pause * 1000:.0f} ms")
         asked = next(m for m in site.machines if m.is_on)
         for component in move:
             lab.until(f"routes of {component.name} name other nodes", lambda c=component: self.are_elsewhere(c.targets(asked), 3, lost), patience=60)
             self.assertEqual({f"{component.name}/{i}" for i in range(3)}, set(component.answers(asked)))
-        self.measured("power gone to all that may move healthy elsewhere and routed, at a dead timeout of 3 s", f"{seconds_since(gone):.1f} s")
+        self.measured("from power loss until all movable instances are healthy and routed on other nodes, at a dead timeout of 3 s", f"{seconds_since(gone):.1f} s")
         for component in stay:
-            lab.until(f"routes of {component.name} leave out what waits for its node", lambda c=component: self.are_elsewhere(c.targets(asked), 2, lost))
+            lab.until(f"routes of {component.name} exclude the instance that waits for its node", lambda c=component: self.are_elsewhere(c.targets(asked), 2, lost))
         lost.boot()
         site.settled()
         self.all_run_once(site, *stay, *move)
@@ -294,7 +295,7 @@ class Failing(OnMachines):
 
         lost = site.leader()
         lost.power_off()
-        lab.until("another leads", lambda: next(m for m in site.machines if m.is_on).status()["leader"] not in ("", lost.name))
+        lab.until("another node is the leader", lambda: next(m for m in site.machines if m.is_on).status()["leader"] not in ("", lost.name))
         for machine in site.machines:
             if machine.is_on:
                 machine.pull_the_plug()
@@ -317,7 +318,7 @@ class Failing(OnMachines):
         return len(targets) == count and lost.name not in {t["node"] for t in targets}
 
     def all_run_once(self, site, *components):
-        """Healthy where they are said to be, and nowhere else."""
+        """Checks that each instance is healthy on its assigned node and runs nowhere else."""
         for component in components:
             component.healthy(site[0])
 
@@ -325,7 +326,7 @@ class Failing(OnMachines):
             found = [(name, m.name) for m in site.machines for name in running(m)]
             return sorted(found) == sorted(p for c in components for p in c.healthy(site[0]).items())
 
-        lab.until("each instance runs where it is said to be and nowhere else", places)
+        lab.until("each instance runs only on its assigned node", places)
 
     def test_remove_keeps_the_data_and_purge_takes_all(self):
         site = self.machines(3)
@@ -335,7 +336,7 @@ class Failing(OnMachines):
         stubborn = self.components(site[0], "stubborn", stubborn=True)
         self.assertEqual(2, len(running(node)))
         node.run("dpkg", "-r", "pryvd")
-        self.assertEqual({}, running(node), "removing the program ends what it runs, and what does not want to end as well")
+        self.assertEqual({}, running(node), "removing the package stops all instances, including those that ignore SIGTERM")
         self.assertTrue(node.has("/var/lib/pryvd/identity") and node.has("/etc/pryvd/pryvd.yaml"))
         self.assertEqual("", node.run("pgrep", "-x", "pryvd", check=False).stdout)
         node.install()
@@ -360,34 +361,34 @@ class Failing(OnMachines):
 
         machine.write("/etc/pryvd/pryvd.yaml", "log_level: info\nlissten: 1\n")
         machine.run("systemctl", "reload", "pryvd")
-        lab.until("a refused reload is said", lambda: "unknown key 'lissten'" in machine.run("systemctl", "show", "-p", "StatusText", "pryvd").stdout)
+        lab.until("the rejected reload is reported", lambda: "unknown key 'lissten'" in machine.run("systemctl", "show", "-p", "StatusText", "pryvd").stdout)
         read_warnings = ("journalctl", "-u", "pryvd", "-p", "warning", "--no-pager", "-o", "cat")
         lab.until("it is a warning in the journal", lambda: "unknown key 'lissten'" in machine.run(*read_warnings).stdout)
         warnings = machine.run(*read_warnings).stdout
         self.assertNotIn('"level":"info"', warnings)
-        self.assertTrue(all(line.startswith("{") for line in warnings.splitlines()), "the priority is no part of what is stored")
+        self.assertTrue(all(line.startswith("{") for line in warnings.splitlines()), "the priority prefix is not stored in the journal")
         machine.pryvd("var", "set", "a=1")
         machine.run("systemctl", "restart", "pryvd", code=1)
         mistake = "/etc/pryvd/pryvd.yaml:2:1: unknown key 'lissten'"
         lab.until("the log names file, line and key", lambda: mistake in machine.log())
         self.assertIn(mistake, machine.pryvd("check-config", "/etc/pryvd/pryvd.yaml", code=1).stderr)
-        self.assertEqual("failed", machine.run("systemctl", "is-active", "pryvd", check=False).stdout.strip(), "there is no use in trying again")
+        self.assertEqual("failed", machine.run("systemctl", "is-active", "pryvd", check=False).stdout.strip(), "systemd does not retry after a configuration error")
 
         machine.write("/etc/pryvd/pryvd.yaml", good)
         machine.run("chmod", "644", "/var/lib/pryvd/identity/node.key")
         machine.run("systemctl", "start", "pryvd", code=1)
-        lab.until("the log tells of the key", lambda: "chmod 600 /var/lib/pryvd/identity/node.key" in machine.log())
+        lab.until("the log names the key", lambda: "chmod 600 /var/lib/pryvd/identity/node.key" in machine.log())
         machine.run("chmod", "600", "/var/lib/pryvd/identity/node.key")
-        lab.until("it starts by itself once the key is closed", machine.is_active)
+        lab.until("the daemon starts automatically once the key is private", machine.is_active)
 
         machine.run("systemctl", "stop", "pryvd")
         machine.run("mv", "/var/lib/pryvd", "/srv/pryvd")
         machine.run("chmod", "755", "/srv/pryvd")
         machine.write("/etc/pryvd/pryvd.yaml", "data_dir: /srv/pryvd\n")
         machine.run("systemctl", "start", "pryvd", code=1)
-        lab.until("the log tells of the folder", lambda: "chmod 700 /srv/pryvd" in machine.log())
+        lab.until("the log names the folder", lambda: "chmod 700 /srv/pryvd" in machine.log())
         machine.run("chmod", "700", "/srv/pryvd")
-        lab.until("it starts by itself once the folder is closed", machine.is_active)
+        lab.until("the daemon starts automatically once the folder is private", machine.is_active)
         self.assertEqual("1", machine.pryvd("var", "get", "a").stdout.strip())
 
 
@@ -400,7 +401,7 @@ class Failing(OnMachines):
         self.components(machine, "web", count=1)
         before, hanging = running(machine), machine.pid()
         machine.run("kill", "-STOP", hanging)
-        lab.until("systemd has ended it and started another", lambda: machine.pid() not in (0, hanging) and machine.is_active())
+        lab.until("systemd has killed and restarted the daemon", lambda: machine.pid() not in (0, hanging) and machine.is_active())
         self.assertEqual("1", machine.pryvd("var", "get", "a").stdout.strip())
         self.assertEqual(before, running(machine))
 
@@ -411,7 +412,7 @@ class Failing(OnMachines):
         web = self.components(machine, "web", count=1)
         before, guard = running(machine), machine.pid("pryvd-guard")
         machine.run("kill", "-9", guard)
-        # At once, while systemd has not started another one yet.
+        # Apply immediately, before systemd has restarted the guard.
         late = self.components(machine, "late", count=1)
         self.assert_one_guard(machine)
         self.assertNotEqual(guard, machine.pid("pryvd-guard"))
@@ -442,7 +443,7 @@ class Drivers(OnMachines):
                 env={"DOTNET_ROOT": "/opt/dotnet", "DOTNET_SYSTEM_GLOBALIZATION_INVARIANT": "1", "DOTNET_CLI_TELEMETRY_OPTOUT": "1"})
             self.assertEqual(0, said.returncode, said.stdout[-20_000:] + said.stderr[-2_000:])
             self.assertRegex(said.stdout, r"Passed: +[4-9]\d")
-            self.measured("the drivers' contract and more, held by units", re.search(r"Passed: +\d+", said.stdout)[0])
+            self.measured("driver tests run with systemd units", re.search(r"Passed: +\d+", said.stdout)[0])
 
 
 class Operating(OnMachines):

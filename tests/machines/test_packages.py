@@ -1,4 +1,5 @@
-"""G1: what is in the packages, and that they are clean, reproducible and from one staged tree. Boots nothing."""
+"""G1: the packages have the right contents, pass the linters, are reproducible and come from one staged tree. Boots no
+machines."""
 
 import os
 import pathlib
@@ -29,7 +30,7 @@ class Packages(unittest.TestCase):
     def test_lintian_has_nothing_to_say_that_is_not_answered(self):
         self.assertEqual("", said("lintian", "--allow-root", "--tag-display-limit", "0", self.deb))
         overrides = (PACKAGING / "deb/lintian-overrides").read_text()
-        self.assertRegex(overrides, r"\A#", "each override stands below its reason")
+        self.assertRegex(overrides, r"\A#", "each override must follow a comment with its reason")
 
     def test_rpmlint_has_nothing_to_say_that_is_not_answered(self):
         self.assertIn("0 errors, 0 warnings", said("rpmlint", "-c", PACKAGING / "rpm/rpmlint.toml", self.rpm))
@@ -102,7 +103,7 @@ class Packages(unittest.TestCase):
             said("dpkg-deb", "-x", self.deb, folder)
             for unit in ("pryvd.service", "pryvd-guard.service"):
                 path = pathlib.Path(folder, "usr/lib/systemd/system", unit)
-                # The program is there once the unit's own mount is.
+                # The program's path exists only inside the unit's bind mount.
                 path.write_text(path.read_text().replace("/run/pryvd/program/pryvd", "/bin/true"))
                 self.assertEqual("", said("systemd-analyze", "verify", "--man=no", path))
 
@@ -110,7 +111,7 @@ class Packages(unittest.TestCase):
         found = list(operating.steps(operating.text()))
         self.assertGreater(sum(len(lines) for what, _, lines in found if what == "run"), 40)
         blocks = re.findall(r"^```(\w+)[^\n]*$", operating.text(), re.M)
-        # Those of bash are run by BackupTests, with real daemons.
+        # BackupTests runs the bash blocks against real daemons.
         self.assertEqual({"sh", "bash"}, set(blocks), "a block that is not run may be wrong")
 
     def test_both_packages_ask_for_the_versions_that_the_manual_names(self):
@@ -146,7 +147,7 @@ class Packages(unittest.TestCase):
 
 
 class Recipes(unittest.TestCase):
-    """G4: each recipe is checked by its own tool, where Debian has it."""
+    """G4: each deployment example is validated by its own tool, if Debian packages that tool."""
 
     def test_cloud_init_takes_the_recipe(self):
         for file in (lab.REPO / "examples/cloud-init").glob("*.yaml"):
@@ -158,7 +159,7 @@ class Recipes(unittest.TestCase):
     def test_terraform_takes_the_recipe(self):
         terraform = next((t for t in ("terraform", "tofu") if subprocess.run(["sh", "-c", f"command -v {t}"], capture_output=True).returncode == 0), None)
         if terraform is None:
-            self.skipTest("neither terraform nor tofu is here; Debian has neither")
+            self.skipTest("neither terraform nor tofu is installed; Debian packages neither")
         recipe = lab.REPO / "examples/terraform"
         said(terraform, "fmt", "-check", "-diff", "-recursive", recipe)
         with tempfile.TemporaryDirectory() as folder:

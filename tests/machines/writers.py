@@ -1,4 +1,5 @@
-"""Clients that write one after the other, each a counter of its own: one request id a write, repeated under that id until it is acknowledged."""
+"""Clients that each increment their own counter. Each write has one request id and is retried with that id until it is
+acknowledged."""
 
 import threading
 import time
@@ -21,15 +22,16 @@ def _text(field, value):
 
 
 def _first_text(message):
-    """The first field of a message that begins with a text."""
+    """Returns the first field of a protobuf message, which must be a string."""
     return message[2:2 + message[1]].decode() if message else ""
 
 
 class Writers:
-    """Writes through each of the machines in turn. The messages are put together by the numbers of var.proto, which never change."""
+    """Spreads the clients over the machines. Messages are encoded by hand with the field numbers of var.proto, which never
+    change."""
 
     PATIENCE = 60.0
-    PAUSE = 0.01  # three daemons and these share two cores
+    PAUSE = 0.01  # The clients share two cores with three daemons.
 
     def __init__(self, machines, clients):
         self._stop = threading.Event()
@@ -45,7 +47,7 @@ class Writers:
         return f"counter{client}"
 
     def stop(self):
-        """No new write begins; each client finishes the one it is at. Returns the longest pause between two acknowledgements, in seconds."""
+        """Lets each client finish its current write, then stops. Returns the longest gap between acknowledgements, in seconds."""
         self._stop.set()
         for thread in self._threads:
             thread.join(self.PATIENCE)
@@ -70,7 +72,7 @@ class Writers:
                 self._stop.wait(self.PAUSE)
 
     def _persist(self, call, request):
-        """Tries until it is answered; None when the answer is one that no retry heals."""
+        """Retries the call until it succeeds. Returns None after a permanent error or a timeout."""
         give_up = time.monotonic() + self.PATIENCE
         while True:
             try:
@@ -80,4 +82,4 @@ class Writers:
                 if not healing or time.monotonic() > give_up:
                     self.surprises.append(str(failure))
                     return None
-                time.sleep(self.PAUSE)  # Until it is answered or the patience is over: what heals says nothing when it has.
+                time.sleep(self.PAUSE)  # Poll, because nothing signals that the daemon has recovered.

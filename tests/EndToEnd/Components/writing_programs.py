@@ -1,8 +1,8 @@
-"""Programs with data as people have them, which write all the time; and what opens a copy of their data.
+"""Runs common databases and programs under continuous writes, and checks copies of their data.
 
-  writing_programs.py write KIND FOLDER    writes until it is killed. What a program has acknowledged is noted in FOLDER/acked. With one more word it is also in that file: TIME_MS NUMBER,
-                                           and the program goes on from the last number when it is started again
-  writing_programs.py check KIND FOLDER    opens a copy; exit code 1 when it lacks anything that was acknowledged in it, or is damaged
+  writing_programs.py write KIND FOLDER    writes until killed and records acknowledged writes in FOLDER/acked. A further argument names a file that also records them, as TIME_MS NUMBER;
+                                           the program then resumes from the last number after a restart
+  writing_programs.py check KIND FOLDER    opens a copy; exits with code 1 if the copy is corrupt or lacks a write that it records as acknowledged
 """
 import contextlib, glob, os, random, shutil, socket, sqlite3, subprocess, sys, tempfile, time
 
@@ -77,7 +77,7 @@ class Git:
 
 
 class Server:
-    """One that is reached at a socket. It has a session of its own, as those have that go to the background."""
+    """A server that listens on a socket. It runs in its own session, as daemons do."""
 
     def __init__(self, folder):
         self.folder, self.place = f"{folder}/server", tempfile.mkdtemp()
@@ -143,7 +143,7 @@ class Sql(Server):
         self.ask("create table if not exists numbers (n integer primary key, filling varchar(4000))")
 
     def put(self, n):
-        # Ten at a time, since each time a client is started.
+        # Write in batches of ten, because each batch starts a client process.
         self.ask("".join(f"insert into numbers values ({m}, repeat('{m} ', 200)); update numbers set filling = repeat('{n} ', 300) where n = {random.randint(1, m)};" for m in range(n * 10 - 9, n * 10 + 1)))
 
     def numbers(self):

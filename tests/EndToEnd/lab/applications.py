@@ -1,4 +1,4 @@
-"""applications.py chat|events|git|shop: small applications that ask much of a proxy; applications.yaml says what."""
+"""applications.py chat|events|git|shop: small applications that test a proxy's features, as described in applications.yaml."""
 import asyncio
 import http.server
 import os
@@ -14,7 +14,7 @@ class Application(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
     def content(self):
-        """What the client sends, piece by piece."""
+        """Yields the request body in chunks."""
         if self.headers.get("Transfer-Encoding") == "chunked":
             while size := int(self.rfile.readline(), 16):
                 yield self.rfile.read(size)

@@ -1,5 +1,5 @@
-# Ten applications of different kinds, each with what its manual asks of a proxy. clients.sh uses them.
-# Files: ranges, and a redirect that names the server's own port.
+# Ten kinds of application, each with the proxy requirements from its manual. clients.sh tests them.
+# Static files: range requests, and a redirect that contains the server's own port.
 component: files
 command: [sh, -c, 'cd "$PRYVD_DATA" && mkdir -p body site/sub && head -c 30000000 /dev/urandom >site/large && sha256sum <site/large >site/large.sum && echo below >site/sub/index.html && exec nginx -p "$PRYVD_DATA" -e stderr -c "$PRYVD_FILES/nginx.conf"']
 files:
@@ -16,14 +16,14 @@ ports: { http: auto }
 checks: [{ http: /large.sum }]
 routes: { files.example.com: http }
 ---
-# gRPC, with streams that are silent for long.
+# gRPC, with streams that are idle for a long time.
 component: keys
 command: [etcd, --data-dir, "${PRYVD_DATA}/etcd", --listen-client-urls, "http://0.0.0.0:${PRYVD_PORT_HTTP}", --advertise-client-urls, "http://127.0.0.1:${PRYVD_PORT_HTTP}", --listen-peer-urls, "http://127.0.0.1:${PRYVD_PORT_PEER}"]
 ports: { http: auto, peer: auto }
 checks: [{ http: /health, port: http, every: 500ms }]
 routes: { keys.example.com: http }
 ---
-# Uploads of any size, at addresses that the application makes from what the proxy says of the client's.
+# Uploads of any size, to URLs that the application builds from the proxy's forwarding headers.
 component: images
 command: [docker-registry, serve, "${PRYVD_FILES}/config.yml"]
 environment: { REGISTRY_HTTP_ADDR: "0.0.0.0:${PRYVD_PORT_HTTP}", REGISTRY_STORAGE_FILESYSTEM_ROOTDIRECTORY: "${PRYVD_DATA}" }
@@ -36,7 +36,7 @@ ports: { http: auto }
 checks: [{ http: / }]
 routes: { images.example.com: http }
 ---
-# Methods of WebDAV, and a login of the application's own.
+# WebDAV methods, and authentication by the application.
 component: calendar
 command: [/usr/bin/python3, -m, radicale, --server-hosts, "0.0.0.0:${PRYVD_PORT_HTTP}", --storage-filesystem-folder, "${PRYVD_DATA}", --auth-type, htpasswd, --auth-htpasswd-encryption, plain, --auth-htpasswd-filename, "${PRYVD_FILES}/people"]
 files: [{ path: people, text: "ana:secret\n" }]
@@ -44,7 +44,7 @@ ports: { http: auto }
 checks: [{ http: /.web/ }]
 routes: { calendar.example.com: http }
 ---
-# WebSockets that are silent for long.
+# WebSockets that are idle for a long time.
 component: chat
 artifact: applications.py
 command: [/usr/bin/python3, ./applications.py, chat]
@@ -52,7 +52,7 @@ ports: { http: auto }
 checks: [{ tcp: http }]
 routes: { chat.example.com: http }
 ---
-# Server-sent events, long polls, and answers that begin while the question still comes.
+# Server-sent events, long polls, and responses that start before the request is complete.
 component: events
 artifact: applications.py
 command: [/usr/bin/python3, ./applications.py, events]
@@ -60,7 +60,7 @@ ports: { http: auto }
 checks: [{ http: / }]
 routes: { events.example.com: http, "{user}.example.com": http }
 ---
-# Pushes without a known length, and answers in pieces.
+# Git pushes of unknown length, and chunked responses.
 component: git
 artifact: applications.py
 command: [/usr/bin/python3, ./applications.py, git]
@@ -68,7 +68,7 @@ ports: { http: auto }
 checks: [{ http: / }]
 routes: { git.example.com: http }
 ---
-# Redirects, cookies for HTTPS alone, and the address of the client.
+# Redirects, secure cookies, and the client's address.
 component: shop
 artifact: applications.py
 command: [/usr/bin/python3, ./applications.py, shop]
@@ -76,14 +76,14 @@ ports: { http: auto }
 checks: [{ http: / }]
 routes: { shop.example.com: http }
 ---
-# No login of its own, which the proxy has for it.
+# An application without authentication. The proxy requires a login for it.
 component: notes
 command: [/usr/bin/python3, -m, http.server, "${PRYVD_PORT_HTTP}", --directory, "${PRYVD_DATA}"]
 ports: { http: auto }
 checks: [{ http: / }]
 routes: { notes.example.com: http }
 ---
-# HTTPS alone, with a certificate that nobody knows.
+# An HTTPS-only backend with an untrusted certificate.
 component: secure
 command: [openssl, s_server, -quiet, -www, -accept, "${PRYVD_PORT_HTTP}", -cert, "${PRYVD_FILES}/own.pem"]
 files: [{ path: own.pem, template: "{{ var.https.pem }}" }]

@@ -1,8 +1,8 @@
-"""ask.py HOST RATE CA ADDRESS...: asks https://HOST/ RATE times a second, each time over a new connection, until it is killed. With WRITE=1 in the environment, every
-other request is a POST with its own number.
+"""ask.py HOST RATE CA ADDRESS...: requests https://HOST/ RATE times per second, each time on a new connection, until killed.
+With WRITE=1 in the environment, every second request is a POST that contains its sequence number.
 
-Prints a line for each request: when it began in ms, how long it took in ms, and what came of it. Like a browser it begins with any of the addresses, and
-tries the next when one does not take the connection within a second.
+Prints one line per request: the start time in ms, the duration in ms, and the result. Like a browser, it starts with any of
+the addresses and tries the next one if the connection is not accepted within a second.
 """
 import itertools
 import os
@@ -33,7 +33,7 @@ def answer(number):
             with trusted.wrap_socket(connection, server_hostname=host) as stream:
                 stream.sendall(request(number))
                 return b"".join(iter(lambda: stream.recv(65536), b"")).split(b"\r\n")[0].decode()
-    return "nobody took the connection"
+    return "no address accepted the connection"
 
 
 def ask(number):

@@ -1,4 +1,5 @@
-"""A component that says itself when it is alive: a line every 20 ms with the machine's monotonic clock, so that lines of all nodes can be compared.
+"""A component that writes a heartbeat line every 20 ms. It uses the host's monotonic clock, so lines from all nodes are
+comparable.
 beat.py FILE: TIME_NS INSTANCE NODE GENERATION PID"""
 import os
 import sys

@@ -1,6 +1,8 @@
 #!/bin/bash
-# clients.sh APPLICATION FOLDER: uses one of applications.yaml over HTTPS, with a client of its kind; fails and says what is wrong.
-# FOLDER has hosts, which names lead where, and site.pem, whom to trust. Runs in a mount namespace of its own, since most clients know no other list of hosts.
+# clients.sh APPLICATION FOLDER: tests one application of applications.yaml over HTTPS with a matching client. Prints the problem
+# and fails on a mismatch.
+# FOLDER contains a hosts file and site.pem, the certificate to trust. Run this script in its own mount namespace, because most
+# clients read only /etc/hosts.
 set -euo pipefail
 name=$1 folder=$2 site=${1%%-*}.example.com
 mount --bind "$folder/hosts" /etc/hosts

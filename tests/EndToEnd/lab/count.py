@@ -1,5 +1,5 @@
-"""A component that keeps numbers: each is on the disk before it is acknowledged, and it goes on from the last one that its home has.
-count.py FILE: a line for each that was acknowledged: TIME_MS NUMBER NODE"""
+"""A component that counts. It flushes each number to disk before acknowledging it, and resumes from the last number in its home.
+count.py FILE: appends one line per acknowledged number: TIME_MS NUMBER NODE"""
 import os
 import sys
 import time

@@ -1,8 +1,8 @@
 /*
- * Makes flushes fail: preloaded, fdatasync and fsync return EIO for every file whose path holds the text that stands in
- * the file $FAILSYNC, as long as that file is there; where an exclamation mark stands before the text, they do not return
- * before the file is gone, and where a tilde does, each takes two seconds. dlsym is covered as well, because a runtime that loads the C library
- * by name gets its functions from there and would pass a plain preload by.
+ * Injects flush faults when preloaded. While the file $FAILSYNC exists, fdatasync and fsync return EIO for every file whose path
+ * contains the text in that file. If the text starts with '!', they block until the file is removed. If it starts with '~', each
+ * call takes two seconds. dlsym is intercepted too, because a runtime that loads the C library by name would bypass a plain
+ * preload.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -72,7 +72,7 @@ static lookup real_dlsym(void)
     return (lookup)found;
 }
 
-/* Built with -O2: the last call is a jump, so that RTLD_NEXT is seen to come from the caller. */
+/* Build with -O2: the last call must be a tail call, so that RTLD_NEXT is resolved relative to the caller. */
 void *dlsym(void *handle, const char *name)
 {
     if (strcmp(name, "fdatasync") == 0)

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Takes the words of lego 5 and no others, and has lego 4 do the work.
+# Emulates lego 5: accepts only its command-line syntax and translates it for lego 4.
 set -eu
 if [ "$1" != run ]; then echo "lego 5 has its options after the command" >&2; exit 1; fi
 shift

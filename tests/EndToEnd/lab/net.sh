@@ -1,12 +1,12 @@
 #!/bin/bash
-# A network of namespaces on a bridge of its own, without a way out, and faults in it.
+# Creates an isolated network of namespaces on a bridge, and injects faults into it.
 #   net.sh up PREFIX N          hosts PREFIX-1…N at 10.77.0.1…N
-#   net.sh cut PREFIX FROM TO   TO hears nothing of FROM any more; FROM goes on hearing TO
-#   net.sh heal PREFIX N        everybody hears everybody
+#   net.sh cut PREFIX FROM TO   drops packets from FROM to TO; the other direction still works
+#   net.sh heal PREFIX N        removes all cuts
 #   net.sh link PREFIX I up|down
 #   net.sh down PREFIX N
 set -eu
-# nsenter and not "ip netns exec": that would make a mount namespace as well, in which mounted disks of other runs stay busy.
+# Use nsenter, because "ip netns exec" also creates a mount namespace, which keeps the mounted disks of other runs busy.
 verb=$1 prefix=$2
 
 up() {

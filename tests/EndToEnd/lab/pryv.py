@@ -1,10 +1,10 @@
-"""A client of Pryv.io that trusts the certificate in CERTIFICATE and goes in through one of the addresses in PROXIES, as names with several addresses lead.
-pryv.py CERTIFICATE PROXIES DOMAIN register USER   says on which core the user lives
-                                   write USER FILE  writes until it is ended; each event that was acknowledged stands in FILE: MILLISECONDS ID TEXT
-                                   fill USER FILE N writes N events, and notes them in the same way
-                                   check USER FILE  fails unless the core has each of them once
-                                   token USER       a token that reads and writes all that the user has
-                                   read USER TOKEN  what the user's own name and each core answer to it
+"""A Pryv.io client. It trusts CERTIFICATE and rotates through the addresses in PROXIES, like round-robin DNS.
+pryv.py CERTIFICATE PROXIES DOMAIN register USER   registers the user and prints the user's core
+                                   write USER FILE  writes until killed; records each acknowledged event in FILE: MILLISECONDS ID TEXT
+                                   fill USER FILE N writes N events, and records them in the same way
+                                   check USER FILE  fails unless the core has each recorded event exactly once
+                                   token USER       prints a token with full access to the user's data
+                                   read USER TOKEN  prints the responses of the user's host name and of each core
                                    delete USER KEY  deletes the account, as the admin interface does with the admin's key"""
 import concurrent.futures
 import http.client
@@ -24,12 +24,12 @@ WRITES_A_SECOND = 20
 BATCH = 100
 CORES = 3
 
-# Many events at once take a busy machine a while. Whoever writes one after the other tries again soon.
+# Large batches are slow on a busy machine. The sequential writer uses a short timeout so that it retries soon.
 SECONDS = 2 if command == "write" else 100
 
 
 class Connection(http.client.HTTPSConnection):
-    """To a host name, at the address of a proxy."""
+    """A connection for a host name, made to the address of a proxy."""
 
     def __init__(self, host, way):
         super().__init__(host, context=tls)
@@ -42,7 +42,7 @@ class Connection(http.client.HTTPSConnection):
 
 
 def ask(host, method, path, body=None, token=None):
-    """Status and content; 0 and the reason where nobody answers."""
+    """Returns the status and body, or 0 and the error if there is no response."""
     connection = Connection(f"{host}.{domain}", next(ways))
     headers = {"Content-Type": "application/json", "Origin": f"https://{host}.{domain}", **({"Authorization": token} if token else {})}
     try:
@@ -57,7 +57,7 @@ def ask(host, method, path, body=None, token=None):
 
 
 def demand(wanted, *question):
-    """What is answered, as soon as that works."""
+    """Retries until the response has the wanted status, and returns its body."""
     for attempt in range(60):
         status, content = ask(*question)
         if status == wanted:
@@ -67,11 +67,11 @@ def demand(wanted, *question):
 
 
 def register():
-    """Any core takes a new user, and sees to it that the one with the fewest users gets it."""
+    """Any core accepts a registration and assigns the user to the core with the fewest users."""
     new = {"appId": "pryvd-test", "username": user, "password": password, "email": f"{user}@example.com", "invitationToken": "enjoy", "languageCode": "en"}
     for attempt in range(10):
         status, content = ask("reg", "POST", "/users", new)
-        # The answer to a former attempt may have come too late on a busy machine.
+        # On a busy machine, an earlier attempt may have succeeded after its timeout.
         if status == 201 or "already-exists" in str(content):
             break
         time.sleep(0.5)
@@ -81,7 +81,7 @@ def register():
 
 
 def access():
-    """A token that goes with the user to another core, which those of a login do not."""
+    """Returns an access token that stays valid when the user moves to another core, unlike a login token."""
     personal = demand(200, user, "POST", "/auth/login", {"username": user, "password": password, "appId": "pryvd-test"})["token"]
     everything = {"name": f"writer {os.getpid()}", "type": "shared", "permissions": [{"streamId": "*", "level": "manage"}]}
     return demand(201, user, "POST", "/accesses", everything, personal)["access"]["token"]
@@ -139,7 +139,7 @@ def check(file):
     found = [event["id"] for event in events]
     texts = {event["id"]: event["content"] for event in events}
     lost = [id for id, text in written.items() if texts.get(id) != text]
-    print(f"{user}: {len(written)} events were acknowledged, {len(lost)} are lost, {len(found) - len(texts)} are there twice")
+    print(f"{user}: {len(written)} events were acknowledged, {len(lost)} are lost, {len(found) - len(texts)} are duplicated")
     sys.exit(1 if lost or len(found) != len(texts) or not written else 0)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Stands in for rqlited, which the tests' machines cannot get: its HTTP interface over one SQLite file.
-There is no Raft. The copy with the lowest address has the data, and the others pass on what they are asked."""
+"""A stand-in for rqlited, which is not available on the test machines. It serves rqlite's HTTP API from one SQLite file.
+It has no Raft. The replica with the lowest address holds the data, and the others forward requests to it."""
 import argparse
 import http.client
 import http.server
@@ -29,7 +29,7 @@ if has_data:
 
 
 def tls(purpose):
-    """Both sides show their certificate."""
+    """Returns a context for mutual TLS."""
     context = ssl.create_default_context(purpose, cafile=options.node_ca_cert)
     context.load_cert_chain(options.node_cert, options.node_key)
     context.verify_mode = ssl.CERT_REQUIRED

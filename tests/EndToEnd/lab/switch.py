@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""A userspace switch between network namespaces that holds frames back, pair by pair.
+"""A userspace switch between network namespaces that delays frames for each pair of hosts.
 
 switch.py PREFIX N FROM-TO=MILLISECONDS...   hosts PREFIX-1...N at 10.78.0.1...N on tap0; a pair that is named in one
-direction is delayed in both. Makes the namespaces, says "ready", runs until it is ended, and removes them.
+direction is delayed in both. Creates the namespaces, prints "ready", runs until terminated, and removes them.
 """
 import ctypes, fcntl, heapq, os, select, signal, struct, subprocess, sys, time
 
@@ -35,7 +35,7 @@ def delays_of(arguments):
 
 
 def take_frames(number, taps, ports, delays, queue):
-    """Every frame goes to the port that its address was seen at, or to all others."""
+    """Queues each frame for the port on which its destination was seen, or for all other ports."""
     try:
         while True:
             frame = os.read(taps[number], 65536)
@@ -55,7 +55,7 @@ def deliver(taps, queue):
         try:
             os.write(taps[to], frame)
         except BlockingIOError:
-            pass  # A full queue loses frames, as that of any switch does.
+            pass  # A full queue drops frames, as in a real switch.
 
 
 def run(taps, delays):

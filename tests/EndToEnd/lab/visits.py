@@ -1,4 +1,4 @@
-"""visits.py: a service that keeps its visits in SQLite: a POST adds one, whose name must be new, and every answer has their number. It ends when its visitors are served."""
+"""visits.py: a service that stores visits in SQLite. A POST adds a visit with a unique name, and every response contains the count. On SIGTERM it finishes open requests and exits."""
 import contextlib
 import http.server
 import os

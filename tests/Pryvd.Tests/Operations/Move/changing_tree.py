@@ -1,8 +1,8 @@
-"""A program that changes a folder at random, as services do, until it is killed; and what compares two folders.
+"""Modifies a folder at random, as a service would, and compares two folders.
 
   changing_tree.py make SEED FOLDER       fills the folder
-  changing_tree.py change SEED FOLDER     changes it until somebody ends this program
-  changing_tree.py compare A B            prints what differs; exit code 1 when anything does
+  changing_tree.py change SEED FOLDER     changes it until this program is killed
+  changing_tree.py compare A B            prints the differences; exits with code 1 if there are any
 """
 import ctypes, mmap, os, random, shutil, socket, stat, struct, sys, time
 
@@ -39,23 +39,23 @@ class Tree:
         return folder + b"/" + self.random.choice(NAMES) + (b"%d" % self.random.randrange(9) if self.random.random() < 0.5 else b"")
 
     def write(self, path, content, mode="wb"):
-        # What has the name by now may be a named pipe, which would wait for a reader.
+        # The path may now be a named pipe, and opening one would block until there is a reader.
         with open(path, mode, opener=lambda name, flags: os.open(name, flags | os.O_NONBLOCK, 0o666)) as f:
             f.write(content)
 
-    # What programs do, each with the chance of its weight.
+    # The operations, each chosen with a probability proportional to its weight.
 
     def create(self):
         self.write(self.new(), self.content(self.random.choice(SIZES)))
 
     def replace(self):
-        """As editors and databases do."""
+        """Editors and databases replace files in this way."""
         victim = self.random.choice(self.files)
         self.write(victim + b"~"[:250 - len(os.path.basename(victim))], self.content(self.random.choice(SIZES)))
         os.rename(victim + b"~"[:250 - len(os.path.basename(victim))], victim)
 
     def replace_alike(self):
-        """As 'tar x' and 'cp -p' do: another content, the same size and time."""
+        """Changes the content but keeps the size and modification time, as 'tar x' and 'cp -p' can."""
         victim = self.random.choice(self.files)
         was = os.lstat(victim)
         temporary = os.path.dirname(victim) + b"/.new"
@@ -85,7 +85,7 @@ class Tree:
             LIBC.fallocate(f.fileno(), PUNCH | KEEP_SIZE, ctypes.c_long(4096), ctypes.c_long(60_000))
 
     def map(self):
-        """Written to later, again and again, without a word to the kernel."""
+        """Maps a file, so that later writes change it without a system call."""
         path = self.random.choice(self.files)
         if os.lstat(path).st_size:
             with open(path, "r+b") as f:
@@ -93,7 +93,7 @@ class Tree:
 
     def write_mapped(self):
         for pages in self.mapped:
-            # Beyond the end of a file that was cut off is nothing to write to.
+            # Mapped pages beyond the end of a truncated file cannot be written.
             if pages.size() >= len(pages):
                 pages[self.random.randrange(len(pages))] = self.random.randrange(256)
 
@@ -114,7 +114,7 @@ class Tree:
         os.rename(self.random.choice(self.files), self.new())
 
     def move_once(self, *folders):
-        """A folder that comes back to where it was during one copy is beyond what the copy promises."""
+        """Moves each folder at most once, because the copy does not support a folder that moves away and back during one pass."""
         inodes = {os.lstat(f).st_ino for f in folders}
         fresh = not inodes & self.moved
         self.moved |= inodes
@@ -126,7 +126,7 @@ class Tree:
             os.rename(folder, to)
 
     def swap(self):
-        """As a new release takes the place of the old one."""
+        """Simulates a new release that replaces the old one."""
         first, second = self.random.choice(self.folders[1:]), self.random.choice(self.folders[1:])
         if not (first + b"/").startswith(second + b"/") and not (second + b"/").startswith(first + b"/") and self.move_once(first, second):
             os.rename(first, self.folder + b"/.swap")
@@ -134,7 +134,7 @@ class Tree:
             os.rename(self.folder + b"/.swap", second)
 
     def folder_or_file(self):
-        """What was a folder becomes a file, and the other way round."""
+        """Replaces a folder with a file, or a file with a folder."""
         path = self.random.choice(self.every)
         was_folder = stat.S_ISDIR(os.lstat(path).st_mode)
         shutil.rmtree(path) if was_folder else os.unlink(path)
@@ -187,7 +187,7 @@ class Tree:
             acts = self.GROWING if len(self.every) < FEWEST else ["unlink"] if len(self.every) > MOST else self.ACTS
             getattr(self, self.random.choice(acts))()
         except (OSError, IndexError, ValueError):
-            pass  # Such as a name that is taken, or an empty folder: programs meet that, too.
+            pass  # Errors such as an existing name or an empty folder are expected.
 
 
 def describe(path, links):
