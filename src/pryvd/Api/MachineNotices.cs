@@ -51,6 +51,8 @@ internal static class MachineNotices
         NodeWarningKind.DashboardCertificateExpiring => new Notice(AlertCode.DashboardCertificateExpiring, $"node/{node}", $"The dashboard certificate of {node} expires on {warning.Expires:yyyy-MM-dd}. Replace the file that 'http_certificate' names on that node, and restart the daemon."),
         NodeWarningKind.HttpsCertificateExpiring => HttpsAlert(warning, nowMs),
         NodeWarningKind.StandbyOutdated => new Notice(AlertCode.StandbyOutdated, $"instance/{warning.Subject}", $"The standby of {warning.Subject} on {node} is older than it should be; 'pryvd component explain {warning.Subject}' shows why."),
+        NodeWarningKind.StandbyMissing => new Notice(AlertCode.StandbyMissing, $"instance/{warning.Subject}", $"{warning.Subject} has no standby, because no copy to {node} has succeeded. It cannot fail over; 'pryvd component explain {warning.Subject}' shows why."),
+        NodeWarningKind.FrequentCrashes => new Notice(AlertCode.FrequentCrashes, $"instance/{warning.Subject}", $"{warning.Subject} keeps crashing on {node} and is restarted each time. 'pryvd component explain {warning.Subject}' shows how it exited, and 'pryvd logs {warning.Subject}' shows its output."),
         NodeWarningKind.DataLeftBehind => DataLeftBehindAlert(node, warning),
         NodeWarningKind.MountBlocksCleanup => new Notice(
             AlertCode.MountBlocksCleanup,

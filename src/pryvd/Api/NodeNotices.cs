@@ -18,7 +18,7 @@ internal static class NodeNotices
     {
         var (cluster, nowMs) = (session.Store.Read().State, session.Time.NowMs);
         return OfQuorum(reply).Concat(OfVoters(session, cluster)).Concat(OfNode(reply)).Concat(OfSources(cluster)).Concat(OfJobs(cluster)).Concat(OfBackups(cluster)).Concat(OfMessages(cluster)).Concat(OfSilence(cluster, nowMs))
-            .Concat(MachineNotices.Of(cluster, nowMs)).Concat(StandbyNotices.Of(cluster)).Concat(TakeoverNotices.Of(cluster, nowMs)).Concat(UpgradeNotices.Of(cluster)).Concat(RunningNotices.Of(cluster, nowMs))
+            .Concat(MachineNotices.Of(cluster, nowMs)).Concat(DataProtectionAlerts.From(cluster, nowMs)).Concat(StandbyNotices.Of(cluster)).Concat(TakeoverNotices.Of(cluster, nowMs)).Concat(UpgradeNotices.Of(cluster)).Concat(RunningNotices.Of(cluster, nowMs))
             .Concat(DiskTrustAlerts.Of(session.Parts.Trust, cluster, new NodeId(session.NodeId), reply.Quorum))
             .Concat(reply.Quorum ? [] : RunningNotices.Leased(cluster, new NodeId(session.NodeId)))
             .Concat(session.Notices.LeftHomes is { Length: > 0 } left ? [new Notice(AlertCode.DataLeftBehind, $"node/{reply.Node}", left)] : [])

@@ -18,7 +18,7 @@ internal static class RunningNotices
     public static IEnumerable<Notice> Of(ClusterState state, long nowMs)
     {
         var updates = Updates(state);
-        return Waiting(state).Concat(Lost(state)).Concat(Unplaced(state)).Concat(Idle(state)).Concat(updates.Values).Concat(Stuck(state, updates.Keys)).Concat(FailedRuns(state)).Concat(MissedRuns(state, nowMs)).Concat(FormerFiles(state));
+        return Waiting(state).Concat(Lost(state)).Concat(Unplaced(state)).Concat(Idle(state)).Concat(updates.Values).Concat(Stuck(state)).Concat(FailedRuns(state)).Concat(MissedRuns(state, nowMs)).Concat(FormerFiles(state));
     }
 
     /// <summary>What cannot run on a node without a quorum, because another node may take it over.</summary>
@@ -160,11 +160,16 @@ internal static class RunningNotices
 
     private static Notice OfRun(AlertCode code, Assignment held, string text) => new(code, $"instance/{held.Instance}", text);
 
-    /// <param name="state">The cluster.</param>
-    /// <param name="told">Components whose update says already what is wrong.</param>
-    private static IEnumerable<Notice> Stuck(ClusterState state, ICollection<string> told) => state.Running.Assignments.All
-        .Where(held => held.Wanted && !told.Contains(held.Instance.Component) && !LostHome.IsHomeGone(state, held) && state.Running.StatusOf(held) is { } status && IsStuck(status))
+    private static IEnumerable<Notice> Stuck(ClusterState state) => state.Running.Assignments.All
+        .Where(held => held.Wanted && !LostHome.IsHomeGone(state, held) && state.Running.StatusOf(held) is { } status && IsStuck(status) && !IsReportedByUpdate(state, status))
         .Select(held => OfInstance(AlertCode.InstanceDown, held, Why(held.Instance, state.Running.StatusOf(held)!)) with { IsOutage = true });
+
+    /// <summary>The alert of a halted update already names the instance that it waits for. No other state of an update may hide an outage.</summary>
+    private static bool IsReportedByUpdate(ClusterState state, InstanceStatus status) =>
+        status.State != InstanceState.DataLost
+        && state.Running.Components.GetValueOrDefault(status.Instance.Component) is { } component
+        && status.SpecVersion == component.RunVersion
+        && UpdateStory.Of(state, component).Standing == UpdateStanding.Halted;
 
     private static string Why(InstanceId id, InstanceStatus status) =>
         $"{id} is {status.State.Word()}{(status.Detail.Length > 0 ? $": {status.Detail}" : "")}; 'pryvd component explain {id}' says {(status.Detail.Length > 0 ? "more" : "why")}.";

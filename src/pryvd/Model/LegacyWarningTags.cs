@@ -67,7 +67,7 @@ public static class LegacyWarningTags
         NodeWarningKind.RebootRequired => (NeedsKey, "reboot"),
         NodeWarningKind.DashboardCertificateExpiring => (NeedsKey, $"certificate:{FormatDate(warning)}"),
         NodeWarningKind.HttpsCertificateExpiring => (NeedsKey, $"https:{warning.Subject} {warning.Expires.ToUnixTimeSeconds()}"),
-        NodeWarningKind.StandbyOutdated => (NeedsKey, $"standby:{warning.Subject}"),
+        NodeWarningKind.StandbyOutdated or NodeWarningKind.StandbyMissing => (NeedsKey, $"standby:{warning.Subject}"),
         NodeWarningKind.DataLeftBehind when warning.ExpiresMs > 0 => (NeedsKey, $"data:{warning.Subject} {FormatDate(warning)}"),
         NodeWarningKind.DataLeftBehind => (NeedsKey, $"data:{warning.Subject}"),
         _ => ("", ""),

@@ -39,6 +39,12 @@ public enum NodeWarningKind
     /// <summary>The subject is the instance.</summary>
     StandbyOutdated,
 
+    /// <summary>The node should store the standby of an instance, but has no complete copy. The subject is the instance.</summary>
+    StandbyMissing,
+
+    /// <summary>The subject is the instance.</summary>
+    FrequentCrashes,
+
     /// <summary>The node may have the last writes of an instance that now runs elsewhere. The subject is the folder below <c>homes</c>.</summary>
     DataLeftBehind,
 

@@ -93,7 +93,7 @@ internal sealed class MailServer : IDisposable
     {
         if (line.StartsWith("RCPT", StringComparison.OrdinalIgnoreCase))
         {
-            return OfRecipient;
+            return line.Contains("<unknown@", StringComparison.Ordinal) ? "550 5.1.1 User unknown" : OfRecipient;
         }
 
         if (line != "DATA")

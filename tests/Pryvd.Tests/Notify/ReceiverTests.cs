@@ -76,7 +76,31 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
         Assert.True((await Receivers.TestReceiverAsync(new TestReceiverRequest { Name = "alerts" }, Ask.InTime)).Delivered);
         using var body = JsonDocument.Parse(Assert.Single(_web.Requests).Body);
         Assert.Equal(("/api/v2/alerts", "PryvdMessage"), (_web.Requests[0].Path, body.RootElement[0].GetProperty("labels").GetProperty("alertname").GetString()));
+        Assert.True(body.RootElement[0].GetProperty("startsAt").GetDateTimeOffset() <= DateTimeOffset.UtcNow);
         await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.alerts" }, Ask.InTime);
+    }
+
+    [Fact]
+    public async Task A_ping_that_healthchecks_ignores_is_not_delivered()
+    {
+        _web.Answer = (200, "OK (not found)");
+        await SetAsync("switch", $$"""{"alive": "{{_web.Address}}/ping"}""");
+
+        Assert.False((await Receivers.TestReceiverAsync(new TestReceiverRequest { Name = "switch" }, Ask.InTime)).Delivered);
+        await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.switch" }, Ask.InTime);
+    }
+
+    [Fact]
+    public async Task One_rejected_mail_address_does_not_silence_the_others()
+    {
+        await SetAsync("team", $$"""{"mail": "unknown@example.com, ops@example.com", "server": "{{_mail.Address}}"}""");
+
+        var reply = await Receivers.TestReceiverAsync(new TestReceiverRequest { Name = "team" }, Ask.InTime);
+
+        Assert.True(reply.Delivered);
+        Assert.Contains("unknown@example.com", reply.Answer, StringComparison.Ordinal);
+        Assert.Single(_mail.Mails);
+        await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.team" }, Ask.InTime);
     }
 
     [Fact]

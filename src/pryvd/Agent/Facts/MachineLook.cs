@@ -16,6 +16,9 @@ internal static class MachineLook
 
     private static readonly TimeSpan LeastAge = TimeSpan.FromMinutes(5);
 
+    /// <summary>A round may fail while the instance is still starting.</summary>
+    private static readonly TimeSpan FirstRoundGrace = TimeSpan.FromSeconds(30);
+
     private static readonly TimeSpan Soon = TimeSpan.FromDays(14);
 
     /// <param name="session">Null between two memberships.</param>
@@ -48,10 +51,38 @@ internal static class MachineLook
             yield return left;
         }
 
+        foreach (var warning in parts is null ? [] : MissingStandbys(session, parts).Concat(CrashingInstances(session, parts)))
+        {
+            yield return warning;
+        }
+
         foreach (var instance in parts is null ? [] : OldStandbys(session, parts))
         {
             yield return new NodeWarning(NodeWarningKind.StandbyOutdated, $"{instance}");
         }
+    }
+
+    /// <summary>The first copy of a large home may take hours, so only a failed round counts.</summary>
+    private static IEnumerable<NodeWarning> MissingStandbys(ClusterSession session, AgentParts agent)
+    {
+        var state = session.Store.Read().State;
+        return from standby in agent.Standbys.All
+               where standby.Value is { IsWhole: false, Problem.Length: > 0 }
+               let assignment = state.Running.Assignments.Find(standby.Key)
+               where assignment?.Standby?.Value == session.NodeId && state.Nodes.Find(assignment.Node) is { IsSilent: false, IsGone: false }
+               where state.Running.StatusOf(assignment!) is { } status && session.Time.NowMs - state.PastMs(status.SinceMs) > FirstRoundGrace.TotalMilliseconds
+               orderby standby.Key
+               select new NodeWarning(NodeWarningKind.StandbyMissing, $"{standby.Key}");
+    }
+
+    /// <summary>A crash loop has an alert of its own.</summary>
+    private static IEnumerable<NodeWarning> CrashingInstances(ClusterSession session, AgentParts agent)
+    {
+        var running = session.Store.Read().State.Running;
+        return from assignment in running.Assignments.On(new NodeId(session.NodeId))
+               where assignment.Wanted && agent.Crashes.AreFrequent(assignment, session.Time.Now)
+               where running.StatusOf(assignment)?.State is not (InstanceState.CrashLoop or InstanceState.GaveUp)
+               select new NodeWarning(NodeWarningKind.FrequentCrashes, $"{assignment.Instance}");
     }
 
     /// <summary>While the home is not heard nobody can copy it, and its node is named for that.</summary>

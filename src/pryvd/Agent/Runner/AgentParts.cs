@@ -67,6 +67,8 @@ internal sealed record AgentParts
     /// <summary>Data of instances that went on elsewhere without it, as <see cref="NodeWarningKind.DataLeftBehind"/> names it.</summary>
     public LeftData LeftData { get; } = new();
 
+    public RecentCrashes Crashes { get; } = new();
+
     public ServedCertificates Certificates { get; } = new();
 
     /// <summary>That this node keeps.</summary>

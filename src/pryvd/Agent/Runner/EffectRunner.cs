@@ -114,6 +114,11 @@ internal sealed class EffectRunner : IAsyncDisposable
             case AgentEffect.Thaw thaw: Begin(effect, () => ThawAsync(thaw)); break;
             case AgentEffect.CountRestart restart: Begin(effect, () =>
             {
+                if (_parts.Session.Store.Read().State.Running.Assignments.Find(restart.Instance.Whole) is { } crashed)
+                {
+                    _parts.Crashes.Add(crashed, _parts.Session.Time.Now);
+                }
+
                 _parts.Restarts.Count(restart.Instance, restart.Run, restart.How);
                 return Task.CompletedTask;
             }); break;

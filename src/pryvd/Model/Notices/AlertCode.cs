@@ -46,6 +46,8 @@ public sealed record AlertCode(string Name, NoticeKind Kind, string Meaning)
 
     public static readonly AlertCode InstanceDown = Register("instance_down", NoticeKind.Instance, "An instance has failed, is in a crash loop or has lost its data.");
 
+    public static readonly AlertCode FrequentCrashes = Register("frequent_crashes", NoticeKind.Instance, "An instance has crashed five times in 15 minutes, too slowly for a crash loop.");
+
     public static readonly AlertCode ConfigFileOutdated = Register("config_file_outdated", NoticeKind.Instance, "An instance runs with its previous configuration file, because the new one could not be rendered.");
 
     public static readonly AlertCode FailoverBlocked = Register("failover_blocked", NoticeKind.Instance, "No replica takes over, because a missing one may have newer writes.");
@@ -65,6 +67,12 @@ public sealed record AlertCode(string Name, NoticeKind Kind, string Meaning)
     public static readonly AlertCode BackupFailed = Register("backup_failed", NoticeKind.Backup, "The last backup of an instance, a user or the cluster failed.");
 
     public static readonly AlertCode BackupInconsistent = Register("backup_inconsistent", NoticeKind.Backup, "The last backup was taken while the instance was writing.");
+
+    public static readonly AlertCode BackupNodeDown = Register("backup_node_down", NoticeKind.Backup, "The node that stores the backups is dead or was removed.");
+
+    public static readonly AlertCode StandbyMissing = Register("standby_missing", NoticeKind.Standby, "An instance should have a standby, but none was ever completed.");
+
+    public static readonly AlertCode WritesLost = Register("writes_lost", NoticeKind.Standby, "An instance failed over to its standby within the last day, and lost the writes since the snapshot.");
 
     public static readonly AlertCode NoSecondCopy = Register("no_second_copy", NoticeKind.Standby, "Data exists on only one machine, and there are no backups.");
 

@@ -32,7 +32,7 @@ internal static class Mail
         try
         {
             var security = SecurityOf(setting, server);
-            using var client = new SmtpClient { CheckCertificateRevocation = false };
+            using var client = new TolerantSmtpClient { CheckCertificateRevocation = false };
             if (IsHere(server.Host) || security == SecureSocketOptions.StartTlsWhenAvailable)
             {
                 // Mail servers make their certificates themselves, and TLS that is not demanded keeps nobody out who could answer in their place.
@@ -47,6 +47,11 @@ internal static class Mail
 
             var said = await client.SendAsync(Message(setting, letter, node), cancel).ConfigureAwait(false);
             await client.DisconnectAsync(true, cancel).ConfigureAwait(false);
+            if (client.Rejections.Count > 0)
+            {
+                return new Answer(true, $"{server} rejected {string.Join("; ", client.Rejections)}. The other recipients got the mail");
+            }
+
             return new Answer(true, $"{server} took the mail: {said}");
         }
         catch (Exception failure) when (failure is ProtocolException or CommandException or AuthenticationException or System.Security.Authentication.AuthenticationException or IOException or SocketException or SslHandshakeException or NotSupportedException or ParseException or ServiceNotConnectedException)
@@ -80,5 +85,27 @@ internal static class Mail
         }
 
         return message;
+    }
+
+    /// <summary>Sends to the accepted recipients if the server rejects some addresses permanently. By default, one rejection cancels the mail.</summary>
+    private sealed class TolerantSmtpClient : SmtpClient
+    {
+        private const int FirstPermanentError = 500;
+
+        public List<string> Rejections { get; } = [];
+
+        protected override void OnRecipientNotAccepted(MimeMessage message, MailboxAddress mailbox, SmtpResponse response)
+        {
+            if ((int)response.StatusCode < FirstPermanentError)
+            {
+                // A temporary error fails the whole mail, so that the retry reaches this recipient too.
+                base.OnRecipientNotAccepted(message, mailbox, response);
+            }
+
+            Rejections.Add($"{mailbox.Address}: {response.Response}");
+        }
+
+        protected override void OnNoRecipientsAccepted(MimeMessage message) =>
+            throw new SmtpCommandException(SmtpErrorCode.MessageNotAccepted, SmtpStatusCode.TransactionFailed, string.Join("; ", Rejections));
     }
 }

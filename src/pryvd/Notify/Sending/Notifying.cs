@@ -185,8 +185,9 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
         {
             // Where nothing is to be told, it is still asked whether it can be reached again. Alertmanager has silences of its own, and would take for over what it does not hear of.
             var alerts = _matters.Lasting.Where(wants).ToList();
+            var ages = alerts.ToDictionary(alert => alert.Key, alert => _matters.AgeOf(alert.Key), StringComparer.Ordinal);
             line.Sending = setting.Form == ReceiverForm.Alertmanager
-                ? alerts.Count == 0 && line.Telling.Now.Problem.Length == 0 ? null : SendAsync(() => sender.AlertAsync(setting, cluster, alerts, session.Time.Now, Patience, CancellationToken.None))
+                ? alerts.Count == 0 && line.Telling.Now.Problem.Length == 0 ? null : SendAsync(() => sender.AlertAsync(setting, cluster, alerts, alert => ages[alert.Key], session.Time.Now, Patience, CancellationToken.None))
                 : isDown ? null : SendAsync(() => sender.CallAsync(setting, Patience, CancellationToken.None));
             line.RepeatedAt = line.Sending is null ? line.RepeatedAt : now;
         }

@@ -60,7 +60,7 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         {
             ReceiverForm.Alive => await sender.CallAsync(setting, Patience, cancel).ConfigureAwait(false),
             ReceiverForm.Alertmanager => await sender.AlertAsync(
-                setting, cluster, [new Notice(AlertCode.Test, $"receiver/{name}", "This is a test.")], DateTimeOffset.UtcNow, Patience, cancel).ConfigureAwait(false),
+                setting, cluster, [new Notice(AlertCode.Test, $"receiver/{name}", "This is a test.")], _ => TimeSpan.Zero, DateTimeOffset.UtcNow, Patience, cancel).ConfigureAwait(false),
             _ => await sender.SendAsync(setting, Letter.Test(cluster, session.NodeName), session.NodeName, Patience, cancel).ConfigureAwait(false),
         };
         return new TestReceiverReply { Delivered = answer.IsDone, Answer = answer.Text, Node = session.NodeName };

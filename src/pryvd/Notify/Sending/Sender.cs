@@ -32,10 +32,13 @@ internal sealed class Sender(RunCommand run) : IDisposable
 
     /// <summary>A dead man's switch hears that all is well.</summary>
     public Task<Answer> CallAsync(ReceiverSetting to, TimeSpan patience, CancellationToken cancel) =>
-        InTimeAsync(to, patience, cancel, limit => AskAsync(WebForms.OfCall(to), limit));
+        InTimeAsync(to, patience, cancel, limit => AskAsync(WebForms.OfCall(to), limit, IsIgnoredPing));
 
-    public Task<Answer> AlertAsync(ReceiverSetting to, string cluster, IReadOnlyList<Notice> notices, DateTimeOffset now, TimeSpan patience, CancellationToken cancel) =>
-        InTimeAsync(to, patience, cancel, limit => AskAsync(WebForms.OfAlerts(to, cluster, notices, now), limit));
+    public Task<Answer> AlertAsync(ReceiverSetting to, string cluster, IReadOnlyList<Notice> notices, Func<Notice, TimeSpan> age, DateTimeOffset now, TimeSpan patience, CancellationToken cancel) =>
+        InTimeAsync(to, patience, cancel, limit => AskAsync(WebForms.OfAlerts(to, cluster, notices, age, now), limit));
+
+    /// <summary>Healthchecks.io answers a ping that it ignores with status 200 and one of these bodies.</summary>
+    private static bool IsIgnoredPing(string body) => body is "OK (not found)" or "OK (rate limited)";
 
     private static async Task<Answer> InTimeAsync(ReceiverSetting to, TimeSpan patience, CancellationToken cancel, Func<CancellationToken, Task<Answer>> send)
     {
@@ -56,7 +59,7 @@ internal sealed class Sender(RunCommand run) : IDisposable
         }
     }
 
-    private async Task<Answer> AskAsync(HttpRequestMessage request, CancellationToken cancel)
+    private async Task<Answer> AskAsync(HttpRequestMessage request, CancellationToken cancel, Func<string, bool>? isErrorBody = null)
     {
         using (request)
         {
@@ -65,7 +68,7 @@ internal sealed class Sender(RunCommand run) : IDisposable
             var buffer = new byte[MostOfAnswer];
             var length = await body.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancel).ConfigureAwait(false);
             var said = System.Text.Encoding.UTF8.GetString(buffer, 0, length).Trim();
-            return new Answer(answer.IsSuccessStatusCode, $"{request.RequestUri!.Host} answered {(int)answer.StatusCode} {answer.ReasonPhrase}{(answer.Headers.Location is null ? "" : ", which sends elsewhere: give the address to which it leads")}{(said.Length > 0 ? $": {said}" : "")}");
+            return new Answer(answer.IsSuccessStatusCode && isErrorBody?.Invoke(said) != true, $"{request.RequestUri!.Host} answered {(int)answer.StatusCode} {answer.ReasonPhrase}{(answer.Headers.Location is null ? "" : ", which sends elsewhere: give the address to which it leads")}{(said.Length > 0 ? $": {said}" : "")}");
         }
     }
 

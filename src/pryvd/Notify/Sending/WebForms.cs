@@ -43,7 +43,7 @@ internal static class WebForms
     public static HttpRequestMessage OfCall(ReceiverSetting setting) => With(setting, new HttpRequestMessage(HttpMethod.Get, setting.To));
 
     /// <summary>All that is so now. Alertmanager forgets it when it starts, so it is told again and again.</summary>
-    public static HttpRequestMessage OfAlerts(ReceiverSetting setting, string cluster, IReadOnlyList<Notice> notices, DateTimeOffset now) => With(setting, new HttpRequestMessage(
+    public static HttpRequestMessage OfAlerts(ReceiverSetting setting, string cluster, IReadOnlyList<Notice> notices, Func<Notice, TimeSpan> age, DateTimeOffset now) => With(setting, new HttpRequestMessage(
         HttpMethod.Post, setting.To.EndsWith(Alerts, StringComparison.Ordinal) ? setting.To : setting.To.TrimEnd('/') + Alerts)
     {
         Content = Json(new JsonArray([.. notices.Select(notice => (JsonNode)new JsonObject
@@ -55,7 +55,10 @@ internal static class WebForms
                 ["subject"] = notice.Subject,
                 ["severity"] = notice.IsOutage ? "critical" : "warning",
             },
-            ["annotations"] = new JsonObject { ["summary"] = notice.Text },
+            ["annotations"] = new JsonObject { ["summary"] = notice.Text, ["code"] = notice.Code.Name },
+
+            // Without a start time, Alertmanager uses the end time.
+            ["startsAt"] = (now - age(notice)).ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture),
             ["endsAt"] = (now + AlertsLast).ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture),
         })])),
     });
@@ -76,6 +79,8 @@ internal static class WebForms
     /// <summary>Its own headers win over ours.</summary>
     private static HttpRequestMessage With(ReceiverSetting setting, HttpRequestMessage request)
     {
+        // Discord rejects requests without a user agent.
+        request.Headers.UserAgent.Add(new ProductInfoHeaderValue("pryvd", null));
         foreach (var (name, value) in setting.Headers)
         {
             _ = TrySet(request.Headers, name, value) || (request.Content is { } content && TrySet(content.Headers, name, value));

@@ -202,6 +202,18 @@ public static class FailoverJob
             : StepResult.Wait(job.Message);
     }
 
+    /// <summary>Returns null unless the job is a failover that has happened and may have lost writes.</summary>
+    public static string? DescribeLoss(Job job)
+    {
+        var (snapshotMs, shutdownMs) = (Number(job[Moment]), Number(job[ShutdownMs]));
+        if (job.Kind != Name || snapshotMs == 0 || (shutdownMs > 0 && snapshotMs >= shutdownMs))
+        {
+            return null;
+        }
+
+        return $"{MoveJob.InstanceOf(job)} failed over from {job[Job.From]} to {job[To]}. {LostWrites(job)}";
+    }
+
     private static string DataOf(Job job) => string.Create(
         CultureInfo.InvariantCulture, $"with its data of {DateTimeOffset.FromUnixTimeMilliseconds(Number(job[Moment])):yyyy-MM-dd HH:mm:ss} UTC, {Age.Of(Number(job[AgeMs]))} old")
         + (job[Replaced].Length > 0 ? ", from before its data was replaced" : "");

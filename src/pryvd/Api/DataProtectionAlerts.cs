@@ -1,0 +1,35 @@
+using Pryvd.Model;
+using Pryvd.Model.Components;
+using Pryvd.Model.Notices;
+using Pryvd.Operations;
+
+namespace Pryvd.Api;
+
+/// <summary>Alerts about writes that were lost, and about protection that was configured but is not in effect.</summary>
+internal static class DataProtectionAlerts
+{
+    /// <summary>How long a failover that lost writes stays in the status.</summary>
+    private static readonly TimeSpan DataLossRetention = TimeSpan.FromDays(1);
+
+    public static IEnumerable<Notice> From(ClusterState state, long nowMs) => LostWrites(state, nowMs).Concat(UnreachableRepository(state));
+
+    private static IEnumerable<Notice> LostWrites(ClusterState state, long nowMs) =>
+        from job in state.Jobs.Values
+        where !job.IsOpen && nowMs - state.PastMs(job.ChangedMs) < DataLossRetention.TotalMilliseconds
+        let loss = FailoverJob.DescribeLoss(job)
+        where loss is not null
+        let instance = MoveJob.InstanceOf(job)
+        where state.Running.Components.ContainsKey(instance.Component)
+        select new Notice(AlertCode.WritesLost, $"instance/{instance}", $"{loss}. 'pryvd data list {instance.Component}' shows the copies that may still have them.");
+
+    private static IEnumerable<Notice> UnreachableRepository(ClusterState state)
+    {
+        var repository = BackupSettings.Of(state.Vars).To;
+        if (BackupSettings.NodeOf(repository) is { } name && state.Nodes.FindLiving(name) is null or { State: NodeState.Dead })
+        {
+            var text = $"Backups cannot be made or restored: they are stored on {name}, which is dead or was removed. "
+                + "Start that node, or choose another repository with 'pryvd backup setup'.";
+            yield return new Notice(AlertCode.BackupNodeDown, "cluster/repository", text);
+        }
+    }
+}
