@@ -1,5 +1,5 @@
 # HTTPS on every node. nginx forwards requests to the components that have routes. One certificate for their host names is
-# obtained from Let's Encrypt and renewed automatically. docs/way-in.md describes the required DNS records.
+# obtained from Let's Encrypt and renewed automatically. docs/https.md describes the required DNS records.
 #   apt-get install nginx-light lego curl             # on each node
 #   systemctl disable --now nginx                     # on each node: Debian's own nginx service would occupy port 80
 #   pryvd var set https.email=ops@example.com

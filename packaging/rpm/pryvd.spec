@@ -53,15 +53,7 @@ install -D -m 644 %{pryvd_license} %{buildroot}/usr/share/licenses/pryvd/LICENSE
 
 %files
 %license /usr/share/licenses/pryvd/LICENSE
-%doc /usr/share/doc/pryvd/first-day.md
-%doc /usr/share/doc/pryvd/operating.md
-%doc /usr/share/doc/pryvd/recovery.md
-%doc /usr/share/doc/pryvd/components.md
-%doc /usr/share/doc/pryvd/data.md
-%doc /usr/share/doc/pryvd/daily.md
-%doc /usr/share/doc/pryvd/import.md
-%doc /usr/share/doc/pryvd/way-in.md
-%doc /usr/share/doc/pryvd/metrics.md
+%doc /usr/share/doc/pryvd/*.md
 %doc /usr/share/doc/pryvd/examples
 %dir /etc/pryvd
 %config(noreplace) /etc/pryvd/pryvd.yaml

@@ -1,4 +1,4 @@
-"""Runs the commands of docs/first-day.md, docs/operating.md and docs/recovery.md: blocks of sh, each for the machines that its first line names, and what comments say the test has to do between them."""
+"""Runs the commands of docs/first-day.md, the pages that docs/operating.md lists, and docs/recovery.md: blocks of sh, each for the machines that its first line names, and what comments say the test has to do between them."""
 
 import os
 import re
@@ -6,7 +6,13 @@ import subprocess
 
 from lab import REPO, Machine, package
 
-PAGES = [REPO / "docs/first-day.md", REPO / "docs/operating.md", REPO / "docs/recovery.md"]
+# The order matters: each block starts from the state that the previous blocks left. For example, n4 leaves the cluster in
+# maintenance.md and is purged in uninstalling.md.
+PAGE_NAMES = [
+    "first-day", "operating", "dashboard", "access", "nodes", "logs", "notifications", "variables", "settings",
+    "upgrading", "maintenance", "users", "jobs", "backups", "uninstalling", "contexts", "api", "limits", "recovery",
+]
+PAGES = [REPO / f"docs/{name}.md" for name in PAGE_NAMES]
 
 # What `admin` finds as ssh and scp: the test's way into the machines.
 SSH = """#!/bin/sh

@@ -451,7 +451,7 @@ class Operating(OnMachines):
         walk = Walk(self.machines(4))
         start = time.monotonic()
         walk.go()
-        self.measured("docs/operating.md", f"{walk.commands} commands in {seconds_since(start):.0f} s")
+        self.measured("the pages for operators", f"{walk.commands} commands in {seconds_since(start):.0f} s")
 
 
 if __name__ == "__main__":

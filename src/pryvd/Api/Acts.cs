@@ -4,7 +4,7 @@ using Google.Protobuf.Reflection;
 namespace Pryvd.Api;
 
 /// <summary>
-/// What a call does, which decides who may make it: the table in docs/operating.md has the rules. The verb that a method's name begins with tells, so a
+/// What a call does, which decides who may make it: the table in docs/access.md has the rules. The verb that a method's name begins with tells, so a
 /// new method needs nothing here as long as it uses one of these.
 /// </summary>
 internal static class Acts

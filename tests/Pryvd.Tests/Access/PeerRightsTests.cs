@@ -45,7 +45,7 @@ public sealed class PeerRightsTests : IAsyncLifetime
         var callers = new[] { "a node that votes", "another member", "an observer", "an observer with the tag `operate=no`" };
         foreach (var (caller, who) in _land.All.Zip(callers))
         {
-            var rights = RightsTable.Of($"peer port, for people on another node: {who}");
+            var rights = RightsTable.Of($"peer port, for operators on another node: {who}");
             foreach (var method in RightsTable.Methods.Where(method => method.FullName != "pryv.v1.Cluster.Leave"))
             {
                 var isTaken = await ForwardAsync(caller, $"/{method.Service.FullName}/{method.Name}") != StatusCode.PermissionDenied;

@@ -4,10 +4,10 @@ using Pryvd.Tests.House;
 
 namespace Pryvd.Tests.Access;
 
-/// <summary>The table of docs/operating.md that says who may do what, and the methods that it is about.</summary>
+/// <summary>The table of docs/access.md that says who may do what, and the methods that it is about.</summary>
 internal static class RightsTable
 {
-    private const string Chapter = "## Who may do what";
+    private const string Chapter = "## Rights by interface";
 
     private static readonly IReadOnlyDictionary<string, Rights> Rows = Read();
 
@@ -31,7 +31,7 @@ internal static class RightsTable
 
     private static Dictionary<string, Rights> Read()
     {
-        var page = File.ReadAllText(Path.Combine(Repository.Root, "docs/operating.md"));
+        var page = File.ReadAllText(Path.Combine(Repository.Root, "docs/access.md"));
         var chapter = page[page.IndexOf(Chapter, StringComparison.Ordinal)..].Split("\n## ")[0];
         return chapter.Split('\n').Where(line => line.StartsWith("| ", StringComparison.Ordinal)).Skip(1)
             .Select(line => line.Trim('|', ' ').Split(" | "))

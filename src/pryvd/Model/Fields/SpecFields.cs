@@ -204,7 +204,7 @@ internal static class SpecFields
                 since: 2,
                 isAround: true)
             .Add("replicas", Forms.Number(1, ComponentSpec.MaxReplicas), s => s.Replicas, (s, replicas) => s with { Replicas = replicas }, "copies of each instance on different nodes, 1 to 5: a primary and followers that can take its place, [see data.md](data.md#replicas)", since: 2, of: KeyOf.Component)
-            .Add("traffic", Forms.Text("a file name, such as access.json"), s => s.Traffic, (s, traffic) => s with { Traffic = traffic }, "of a proxy: the file in its data folder with a JSON line for each request, for [`pryvd traffic`](way-in.md#traffic-of-proxies)", since: 2, isAround: true, of: KeyOf.Component)
+            .Add("traffic", Forms.Text("a file name, such as access.json"), s => s.Traffic, (s, traffic) => s with { Traffic = traffic }, "of a proxy: the file in its data folder with a JSON line for each request, for [`pryvd traffic`](https.md#traffic-of-proxies)", since: 2, isAround: true, of: KeyOf.Component)
             .Add("backup", Forms.Flag, s => s.Backup, (s, backup) => s with { Backup = backup }, "whether a backup of everything has its data. `pryvd backup create NAME` saves it in any case", since: 2, isAround: true, of: KeyOf.Component)
             .AddKey(
                 Parts,
