@@ -1,5 +1,4 @@
 using Pryvd.Model;
-using Pryvd.Model.Components;
 using Pryvd.Model.Notices;
 using Pryvd.Operations;
 
@@ -18,9 +17,9 @@ internal static class DataProtectionAlerts
         where !job.IsOpen && nowMs - state.PastMs(job.ChangedMs) < DataLossRetention.TotalMilliseconds
         let loss = FailoverJob.DescribeLoss(job)
         where loss is not null
-        let instance = MoveJob.InstanceOf(job)
+        let instance = loss.Value.Instance
         where state.Running.Components.ContainsKey(instance.Component)
-        select new Notice(AlertCode.WritesLost, $"instance/{instance}", $"{loss}. 'pryvd data list {instance.Component}' shows the copies that may still have them.");
+        select new Notice(AlertCode.WritesLost, $"instance/{instance}", $"{loss.Value.Text}. 'pryvd data list {instance.Component}' shows the copies that may still have them.");
 
     private static IEnumerable<Notice> UnreachableRepository(ClusterState state)
     {

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Pryvd.Api;
-using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Model.Notices;
 using Pryvd.Tests.Planning;
@@ -25,11 +24,11 @@ public sealed class DataProtectionAlertsTests
         {
             Id = 1,
             Kind = "failover",
-            Subjects = [$"instance/{new InstanceId("core", 0)}"],
+            Subjects = [],
             Values = ImmutableSortedDictionary<string, string>.Empty,
             Step = "start",
             State = JobState.Done,
-        }.With("moment_ms", snapshotMs).With("shutdown_ms", shutdownMs);
+        }.With("moment_ms", snapshotMs).With("shutdown_ms", shutdownMs).With("instance", snapshotMs.Length > 0 ? "core/0" : "");
         var state = world.State with { Jobs = world.State.Jobs.Add(job.Id, job) };
 
         var codes = DataProtectionAlerts.From(state, hoursLater * HourMs).Select(alert => alert.Code);

@@ -22,6 +22,10 @@ public static class FailoverJob
     private const string Replaced = "replaced";
 
     private const string Name = "failover";
+
+    /// <summary>The instance, from the moment at which it is assigned to the standby node. A finished job has no subjects.</summary>
+    private const string FailedOver = "instance";
+
     private const string To = "to";
     private const string Moment = "moment_ms";
     private const string AgeMs = "age_ms";
@@ -167,7 +171,7 @@ public static class FailoverJob
             return StepResult.Wait(destination.Problem);
         }
 
-        var next = (job with { Work = null }).With(Moment, moment).With(AgeMs, $"{Math.Max(0, input.NowMs - Number(moment))}");
+        var next = (job with { Work = null }).With(FailedOver, $"{held.Instance}").With(Moment, moment).With(AgeMs, $"{Math.Max(0, input.NowMs - Number(moment))}");
         return StepResult.Done($"{held.Instance} starts on {keeper.Name} {DataOf(next)}") with
         {
             Job = next,
@@ -203,15 +207,15 @@ public static class FailoverJob
     }
 
     /// <summary>Returns null unless the job is a failover that has happened and may have lost writes.</summary>
-    public static string? DescribeLoss(Job job)
+    public static (InstanceId Instance, string Text)? DescribeLoss(Job job)
     {
         var (snapshotMs, shutdownMs) = (Number(job[Moment]), Number(job[ShutdownMs]));
-        if (job.Kind != Name || snapshotMs == 0 || (shutdownMs > 0 && snapshotMs >= shutdownMs))
+        if (job.Kind != Name || !InstanceId.TryParse(job[FailedOver], out var instance) || (shutdownMs > 0 && snapshotMs >= shutdownMs))
         {
             return null;
         }
 
-        return $"{MoveJob.InstanceOf(job)} failed over from {job[Job.From]} to {job[To]}. {LostWrites(job)}";
+        return (instance, $"{instance} failed over from {job[Job.From]} to {job[To]}. {LostWrites(job)}");
     }
 
     private static string DataOf(Job job) => string.Create(
