@@ -8,7 +8,7 @@ public sealed class PureFoldersTests
 {
     [Theory]
     [InlineData("Core", "System.DateTime.UtcNow.ToString()", "TimeProvider")]
-    [InlineData("Membership", "System.IO.File.ReadAllText(\"x\")", "port at the edge")]
+    [InlineData("Membership", "System.IO.File.ReadAllText(\"x\")", "behind an interface")]
     [InlineData("Quorum", "new System.Random().Next().ToString()", "seeded generator")]
     public async Task A_banned_call_in_a_pure_folder_does_not_build(string folder, string call, string replacement)
     {
