@@ -11,12 +11,14 @@ internal sealed class BackupSeries
     /// <param name="rules">The policy.</param>
     /// <param name="copies">At least one backup.</param>
     /// <param name="successors">Times of other backups. Those after the newest copy count as backups of this series.</param>
-    public BackupSeries(IReadOnlyList<(string Age, int Count)> rules, IEnumerable<SavedCopy> copies, IEnumerable<DateTimeOffset> successors)
+    public BackupSeries(
+        IReadOnlyList<(string Age, int Count)> rules, IEnumerable<SavedCopy> copies, IEnumerable<DateTimeOffset> successors)
     {
         _rules = rules;
 
         // Restic stores whole seconds for our backups. The id makes the order of equal times the same in every run.
-        _entries = [.. copies.OrderBy(copy => copy.Time).ThenBy(copy => copy.Id, StringComparer.Ordinal).Select(copy => (copy.Time, (SavedCopy?)copy))];
+        var ordered = copies.OrderBy(copy => copy.Time).ThenBy(copy => copy.Id, StringComparer.Ordinal);
+        _entries = [.. ordered.Select(copy => (copy.Time, (SavedCopy?)copy))];
         Newest = _entries[^1].Copy!;
         _entries.AddRange(successors.Where(time => time > Newest.Time).Order().Select(time => (time, (SavedCopy?)null)));
     }
@@ -90,7 +92,9 @@ internal sealed class BackupSeries
         return expired;
     }
 
-    /// <summary>Null for the rule <c>last</c>, for which each backup counts. Tick 0 is a Monday, so weeks are ISO weeks.</summary>
+    /// <summary>
+    /// Null for the rule <c>last</c>, for which each backup counts. Tick 0 is a Monday, so weeks are ISO weeks.
+    /// </summary>
     private static long? PeriodOf(string age, DateTimeOffset time) => age switch
     {
         "hourly" => time.UtcTicks / TimeSpan.TicksPerHour,

@@ -73,7 +73,8 @@ public sealed record BackupSubjects(IReadOnlyList<string> Scheduled, IReadOnlyLi
         {
             // Consecutive ordinals have the same distance from their index.
             var runs = component.Distinct().Order().Index().GroupBy(item => item.Item - item.Index, item => item.Item);
-            ranges.AddRange(runs.Select(run => string.Create(CultureInfo.InvariantCulture, $"{component.Key}/{run.First()}-{run.Last()}")));
+            ranges.AddRange(runs.Select(
+                run => string.Create(CultureInfo.InvariantCulture, $"{component.Key}/{run.First()}-{run.Last()}")));
         }
 
         return ranges;

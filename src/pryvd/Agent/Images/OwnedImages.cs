@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Core;
@@ -13,7 +14,9 @@ namespace Pryvd.Agent.Images;
 /// Records the images that pryvd itself pulled into this node's container engine, and removes them when no component needs them.
 /// Images that the engine had before, and images that somebody has tagged since, are never removed.
 /// </summary>
-/// <remarks>Each image has a file named after its id. It lists the image's tags, and <see cref="Used"/> once a component ran it.</remarks>
+/// <remarks>
+/// Each image has a file named after its id. It lists the image's tags, and <see cref="Used"/> once a component ran it.
+/// </remarks>
 internal sealed class OwnedImages(AgentPaths paths)
 {
     /// <summary>No tag has a space.</summary>
@@ -31,13 +34,18 @@ internal sealed class OwnedImages(AgentPaths paths)
     public static PeriodicTask Cleanup(AgentParts parts)
     {
         var images = new OwnedImages(parts.Self.Paths);
-        return new PeriodicTask("the removal of pulled images", CleanupInterval, cancel => Task.Run(Run, cancel)) { DelaysFirstRun = true };
+        return new PeriodicTask("the removal of pulled images", CleanupInterval, cancel => Task.Run(Run, cancel))
+        {
+            DelaysFirstRun = true,
+        };
+
+        bool IsNeededNow(string id) => IsNeeded(parts.Session.Store.Read().State.Running, id);
 
         void Run()
         {
             try
             {
-                images.RemoveUnneeded(parts.Images.Engine, id => IsNeeded(parts.Session.Store.Read().State.Running, id), DateTime.UtcNow);
+                images.RemoveUnneeded(parts.Images.Engine, IsNeededNow, DateTime.UtcNow);
             }
             catch (GuardException failure)
             {
@@ -48,7 +56,9 @@ internal sealed class OwnedImages(AgentPaths paths)
 
     /// <summary>The ids of all images in the engine.</summary>
     public static HashSet<string> IdsIn(Engine engine) =>
-        engine.Find("/images/json?all=1") is { ValueKind: JsonValueKind.Array } images ? [.. images.EnumerateArray().Select(IdOf)] : [];
+        engine.Find("/images/json?all=1") is { ValueKind: JsonValueKind.Array } images
+            ? [.. images.EnumerateArray().Select(IdOf)]
+            : [];
 
     /// <summary>Records an image that pryvd has just pulled.</summary>
     /// <param name="image">The image as the engine describes it.</param>
@@ -89,6 +99,7 @@ internal sealed class OwnedImages(AgentPaths paths)
                 var id = Path.GetFileName(file);
                 var lines = File.ReadAllLines(file);
                 var wasUsed = lines.Contains(Used);
+                var isDue = wasUsed || (now - File.GetLastWriteTimeUtc(file)).Duration() > GracePeriod;
                 if (isNeeded(id))
                 {
                     if (!wasUsed)
@@ -96,7 +107,7 @@ internal sealed class OwnedImages(AgentPaths paths)
                         MarkUsed(id);
                     }
                 }
-                else if ((wasUsed || (now - File.GetLastWriteTimeUtc(file)).Duration() > GracePeriod) && TryRemove(engine, id, lines))
+                else if (isDue && TryRemove(engine, id, lines))
                 {
                     File.Delete(file);
                 }
@@ -152,5 +163,5 @@ internal sealed class OwnedImages(AgentPaths paths)
     }
 
     private void Write(string id, IEnumerable<string> lines) => DurableFile.Write(
-        $"{Folder}/{id}", System.Text.Encoding.UTF8.GetBytes(string.Join('\n', lines)), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        $"{Folder}/{id}", Encoding.UTF8.GetBytes(string.Join('\n', lines)), UnixFileMode.UserRead | UnixFileMode.UserWrite);
 }

@@ -68,7 +68,9 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
         return end is not null;
     }
 
-    /// <summary>Compares the copy with the fetched digests. Files that differ are marked, so the next copy repairs them.</summary>
+    /// <summary>
+    /// Compares the copy with the fetched digests. Files that differ are marked, so the next copy repairs them.
+    /// </summary>
     public Task<CheckResult> CompareAsync(CancellationToken cancel) => Task.Run(() => Compare(cancel), cancel);
 
     private CheckResult Compare(CancellationToken cancel)
@@ -109,7 +111,8 @@ internal sealed class ContentCheck(IDriver? driver, string folder, string checke
     private bool IsExcluded(string path)
     {
         var name = Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(path)) + "/";
-        return path == $"./{HomeMarker.FileName}" || Without.Any(other => name.StartsWith($".{other}/", StringComparison.Ordinal));
+        return path == $"./{HomeMarker.FileName}"
+            || Without.Any(other => name.StartsWith($".{other}/", StringComparison.Ordinal));
     }
 
     /// <summary>A hard link is removed instead of marked: rsync would write through it into the file's other names.</summary>
@@ -164,8 +167,8 @@ internal sealed record CheckResult(long Different, long Missing)
         {
             // No path is named: paths may contain names of users, and this message is stored on all nodes.
             throw new WorkException(
-                $"rsync reported success, but the copy differs from the data on {source} (files with other contents: {Different}, "
-                + $"missing files: {Missing}). Check the disk and the rsync of this node");
+                $"the copy differs from the data on {source}, although copying reported success "
+                + $"(files with other contents: {Different}, missing files: {Missing}). Check the disk and the rsync of this node");
         }
     }
 }

@@ -144,8 +144,9 @@ internal static class FileDigests
     private static bool HasStamp(DiskEntry entry, string inode, string changed)
     {
         var (seconds, nanoseconds) = Math.DivRem(entry.Changed, TimeSpan.TicksPerSecond * TimeSpan.NanosecondsPerTick);
+        var time = string.Create(CultureInfo.InvariantCulture, $"{seconds}.{nanoseconds:D9}");
         return inode == entry.Inode.ToString(CultureInfo.InvariantCulture)
-            && changed.StartsWith(string.Create(CultureInfo.InvariantCulture, $"{seconds}.{nanoseconds:D9}"), StringComparison.Ordinal);
+            && changed.StartsWith(time, StringComparison.Ordinal);
     }
 
     private static long NextDataBlock(SafeFileHandle file, long offset, long length)

@@ -3,10 +3,14 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Frees the space of a tree that a round could not finish on a full disk, and keeps later rounds from filling it again.</summary>
+/// <summary>
+/// Frees the space of a tree that a round could not finish on a full disk, and keeps later rounds from filling it again.
+/// </summary>
 internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
 {
-    /// <summary>After this time a round is tried whatever the sizes say: a file system that shares data needs less space.</summary>
+    /// <summary>
+    /// After this time a round is tried whatever the sizes say: a file system that shares data needs less space.
+    /// </summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromHours(1);
 
     /// <summary>Exists while the last round has failed for lack of space.</summary>
@@ -18,7 +22,8 @@ internal sealed class StandbySpace(StandbyFolder folder, IHomeSource source)
     {
         if (File.Exists(FullFlag) && (DateTime.UtcNow - File.GetLastWriteTimeUtc(FullFlag)).Duration() < RetryInterval)
         {
-            await CopyRoom.RequireAsync(new SourceWords(source, progress: null) { MaxWait = TimeSpan.Zero }, folder.Path, copies: 1, cancel);
+            var home = new SourceWords(source, progress: null) { MaxWait = TimeSpan.Zero };
+            await CopyRoom.RequireAsync(home, folder.Path, copies: 1, cancel);
         }
 
         File.Delete(FullFlag);
