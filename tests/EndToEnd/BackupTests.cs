@@ -105,8 +105,8 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
         (await asked.Cli("backup", "restore", instance, "--yes")).Ok();
         Assert.False(File.Exists(Path.Combine(home, "later")));
 
-        // It was saved between the two hooks.
-        Assert.Equal(["frozen", "started", "thawed"], (await LinesAsync(home))[^3..]);
+        // It was saved between the two hooks. Both the node and the job run thaw, and a hook may run more than once.
+        Assert.Equal(["frozen", "started", "thawed"], (await LinesAsync(home)).SkipWhile(line => line != "frozen").Distinct());
 
         // A hook that hangs holds up neither writes nor anything else.
         await File.WriteAllTextAsync(Path.Combine(home, "hang"), "");

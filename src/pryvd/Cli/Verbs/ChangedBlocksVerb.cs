@@ -12,7 +12,7 @@ internal static class ChangedBlocksVerb
 {
     public static Verb Create(Kit kit)
     {
-        var digests = new Option<bool>(FileDigests.Option) { Description = "Print digests of whole files instead" };
+        var digests = new Option<bool>(FileDigests.Option) { Description = "Print digests of whole files instead", Hidden = true };
         var verb = new Verb(HotSource.Verb, $"Say which blocks of large files in {HotSource.Variable} have changed; the daemon starts it", $"pryvd {HotSource.Verb}") { Hidden = true };
         verb.Add(digests);
         return verb.Does(kit, async call =>
