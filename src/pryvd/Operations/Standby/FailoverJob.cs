@@ -23,7 +23,7 @@ public static class FailoverJob
 
     private const string Name = "failover";
 
-    /// <summary>The instance, from the moment at which it is assigned to the standby node. A finished job has no subjects.</summary>
+    /// <summary>The instance. It is set when the instance is assigned to the standby node, so it shows that the failover has happened.</summary>
     private const string FailedOver = "instance";
 
     private const string To = "to";
