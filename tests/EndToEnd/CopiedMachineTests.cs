@@ -1,7 +1,9 @@
 using System.Diagnostics;
+using System.Text.Json;
 using EndToEnd.Components;
 using EndToEnd.Faults.Lab;
 using EndToEnd.Harness;
+using Pryvd.Model.Notices;
 using Xunit.Abstractions;
 
 namespace EndToEnd;
@@ -141,6 +143,84 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         (await n1.Cli("component", "start", "db")).Ok();
         await Until.Holds("db goes on with what its standby had", () => Task.FromResult(Rows(other) > copied + 20));
     }
+
+    /// <summary>Without a quorum a node cannot know whether its disk is an image that is older than the standby.</summary>
+    [LabFact("rsync")]
+    public async Task An_instance_with_a_standby_waits_after_a_boot_without_a_quorum_until_a_person_starts_it()
+    {
+        var (home, keeper) = await StartWithStandbyAsync();
+        foreach (var node in Nodes.Nodes)
+        {
+            NodeProcesses.KillAll(node);
+        }
+
+        var rows = Rows(home);
+        await home.StartAsync();
+        await Until.Holds("status names the waiting instance", async () =>
+            (await home.StatusAsync()).Needs.Any(need => need.Code == AlertCode.DiskUnverified.Name));
+        Assert.Equal(rows, Rows(home));
+
+        (await home.Cli("component", "adopt", "db/0", "--from", "homes/db/0")).Ok();
+        await GoesOnAsync(home);
+        await Task.WhenAll(Nodes.Nodes.Where(node => node != home).Select(node => node.StartAsync()));
+        var written = Rows(home);
+        await Until.Holds("standby rounds resume", () => Task.FromResult(StandbyRows(keeper) > written));
+    }
+
+    /// <summary>The image is taken from the running leader, so neither a start count nor the next leader shows that it is old.</summary>
+    [LabFact("rsync")]
+    public async Task A_newer_standby_alone_shows_that_a_disk_is_old_and_adopting_the_older_data_starts_a_new_lineage()
+    {
+        var (home, keeper) = await StartWithStandbyAsync();
+        await TestCluster.StartNotedAsync(home);
+        await Until.Holds("the home's node leads", async () =>
+            (await home.StatusAsync()).Leader == home.Name || (await home.Cli("raft", "transfer", home.Name)).ExitCode == 0);
+        var old = Nodes.Add("old");
+        await CopyAsync(home, old);
+        var copied = Rows(old);
+        await Until.Holds("the standby has more than the image", () => Task.FromResult(StandbyRows(keeper) > copied + 30));
+        NodeProcesses.KillAll(home);
+        await Nodes.LeaderAsync();
+
+        await old.StartAsync();
+        await Until.Holds("the instance has lost its data", async () =>
+            (await InstanceAsync(keeper)).GetProperty("state").GetString() == "data_lost");
+        Assert.Equal(copied, Rows(old));
+        Assert.True(StandbyRows(keeper) > copied + 30);
+
+        (await keeper.Cli("component", "adopt", "db/0", "--from", "homes/db/0")).Ok();
+        Assert.Contains("instance.data_replaced", (await old.CliJson("event", "list")).Ok().Out, StringComparison.Ordinal);
+        await GoesOnAsync(old);
+    }
+
+    private async Task<(Node Home, Node Keeper)> StartWithStandbyAsync()
+    {
+        await Nodes.FormThreeAsync();
+        var file = Nodes[0].PathOf("db.yaml");
+        await File.WriteAllTextAsync(file, $"{Writer.Replace("is: n3", "is: [n2, n3]", StringComparison.Ordinal)}\nstandby: 1s\n");
+        (await Nodes[0].Cli("component", "apply", file, "--yes")).Ok();
+        var homeName = (await InstanceAsync(Nodes[0])).GetProperty("node").GetString();
+        var (home, keeper) = homeName == Nodes[1].Name ? (Nodes[1], Nodes[2]) : (Nodes[2], Nodes[1]);
+        await Until.Holds("the standby has rows", () => Task.FromResult(StandbyRows(keeper) > 0));
+        return (home, keeper);
+    }
+
+    private static async Task<JsonElement> InstanceAsync(Node asked) =>
+        (await asked.CliJson("component", "show", "db")).Ok().Json.GetProperty("component").GetProperty("instances")[0];
+
+    /// <summary>The rows of the larger one of the standby's two trees.</summary>
+    private static int StandbyRows(Node keeper) => "ab".Max(tree =>
+    {
+        try
+        {
+            return File.ReadLines(Path.Combine(keeper.DataDir, $"homes/db/0.standby/{tree}/rows")).Count();
+        }
+        catch (IOException)
+        {
+            // A round has not made this tree yet, or is replacing the file.
+            return 0;
+        }
+    });
 
     private static async Task<IReadOnlyList<Copy>> CopiesAsync(Node asked) => [.. (await asked.CliJson("component", "show", "store")).Ok().Json.GetProperty("component").GetProperty("instances").EnumerateArray()
         .Select(instance => new Copy(instance.GetProperty("node").GetString()!, instance.GetProperty("role").GetString()!, instance.GetProperty("state").GetString()!))];

@@ -28,7 +28,7 @@ internal static class LastCopyCheck
             return;
         }
 
-        var needsCatalog = state.Running.Assignments.All
+        var needsCatalog = CopyPolicy.LastCopiesOn(state, node.Id).Count > 0 || state.Running.Assignments.All
             .Any(held => held.Spec.KeepsData && (held.Standby == node.Id || CopyPolicy.IsHomeUnavailable(state, held)));
         RequireRemovable(state, name, needsCatalog ? await ClusterCopies.ListAsync(session, "", measure: false, cancel) : null);
     }
@@ -48,7 +48,9 @@ internal static class LastCopyCheck
             state = state with { Nodes = state.Nodes.Put(other with { State = NodeState.Unreachable }) };
         }
 
-        Require(state, node, CopyPolicy.LastCopiesOn(state, node.Id, catalog?.Copies ?? []));
+        var isListed = catalog is not null && catalog.Unlisted.All(other => other.Node != node.Id);
+        var copies = isListed ? CopyPolicy.LastCopiesOn(state, node.Id, catalog!.Copies) : CopyPolicy.LastCopiesOn(state, node.Id);
+        Require(state, node, copies);
     }
 
     private static void Require(ClusterState state, Node node, IEnumerable<LastCopy> copies)

@@ -73,8 +73,10 @@ public static class DataHistories
         }
 
         // No round completes after the removal, so an unfinished handover is undone.
-        var keeper = old.History.FormerStandby ?? old.Standby;
-        return left with { Standby = keeper, History = AfterStandbyChange(draft, old, keeper) with { UsedMs = draft.TimeMs } };
+        var former = old.History.FormerStandby is { } id ? draft.State.Nodes.Find(id) : null;
+        var keeper = former is { IsGone: false } ? former.Id : old.Standby;
+        var history = AfterStandbyChange(draft, old, keeper).WithoutFormerStandby() with { UsedMs = draft.TimeMs };
+        return left with { Standby = keeper, History = history };
     }
 
     /// <summary>Gives an instance that is placed again its history and its standby back.</summary>

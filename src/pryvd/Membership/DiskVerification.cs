@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Pryv.Consensus;
@@ -157,6 +158,18 @@ internal sealed class DiskVerification(NodeHost host, ClusterSession session, Le
     private async Task<bool> RejoinIfLogIsOldAsync(IEnumerable<StartAnswer?> answers, CancellationToken cancel)
     {
         if (answers.OfType<StartAnswer>().FirstOrDefault(ProvesOldLog) is not { } proof)
+        {
+            return false;
+        }
+
+        // The replica publishes its status after it has sent its acknowledgements, so the end of the log is read once more.
+        var answeredAt = Stopwatch.GetTimestamp();
+        while (session.LastStepTimestamp <= answeredAt)
+        {
+            await Task.Delay(MinInterval, cancel);
+        }
+
+        if (!ProvesOldLog(proof))
         {
             return false;
         }

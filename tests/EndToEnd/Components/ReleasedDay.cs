@@ -10,20 +10,23 @@ namespace EndToEnd.Components;
 /// </summary>
 internal sealed class ReleasedDay(TestCluster nodes, Action<string> say)
 {
-    private const string Release = "tests/Pryvd.Tests/Cli/released/e948393d.txt";
+    private const string Release = "tests/Pryvd.Tests/Cli/released/653fd507.txt";
 
     /// <summary>By the exit code with which each ends; words in braces stand for what is known only then.</summary>
     private static readonly (int Code, string Line)[] Work =
     [
         (0, "status"), (0, "version"), (0, "var set day=1 other=2"), (0, "var get day"), (0, "var list"), (0, "var history day"), (0, "var resolve --node {node}"), (0, "var export"), (0, "var import {vars}"),
-        (0, "var generate password{turn}"), (0, "var delete day"),
+        (0, "var generate password{turn}"), (0, "var set day=2"), (0, "var rollback day"), (0, "var delete day"),
         (0, "component apply {day} {pair} {nightly} --yes"), (0, "component plan {day}"), (0, "component list"), (0, "component show day"), (0, "component diff day"), (0, "component explain day/0"),
         (0, "component export day"), (0, "component history day"), (0, "component render day/0"), (0, "component scale day=3"), (0, "component scale day=2 --yes"), (0, "component pause day"), (0, "component resume day"),
         (0, "component restart day"), (0, "component restart day --all-at-once"), (0, "component restart day/0"), (0, "component move day/0"), (0, "component switchover pair/0"), (0, "component trigger nightly"),
         (0, "component stop day --yes"), (0, "component start day"), (0, "component rollback day --yes"), (5, "component promote day"),
         (0, "user add ana{turn} --to day/0"), (0, "user list"), (0, "user show ana{turn}"), (0, "user plan"), (0, "user replicate ana{turn} --to day/1"), (0, "user replicate ana{turn} --to day/1 --end"),
         (0, "user move ana{turn} --to day/1 --keep 1s"), (0, "user remove ana{turn} --yes"),
+        (0, "user add bob{turn} --to day/0"), (0, "user export bob{turn} --to {export}"), (0, "user erase bob{turn} --yes"),
+        (0, "exec day/0 true"), (0, "notify list"), (0, "notify silence"), (0, "notify silence --end"),
         (0, "backup setup {place}"), (0, "backup create day/0"), (0, "backup list"), (0, "backup verify day/0"), (0, "backup restore day/0 --yes"),
+        (0, "backup forget day/0 --before 1s --yes"),
         (0, "node list"), (0, "node show {node}"), (0, "node plan"), (0, "node tag {node} place=a"), (0, "node commission later{turn}"),
         (0, "node cordon {other}"), (0, "node restore {other}"), (0, "node maintenance {other}"), (0, "node restore {other}"), (0, "node drain {other} --detach"), (0, "node restore {other}"),
         (0, "node roll --tag node={other} --run true --approve --yes --detach"), (0, "job list -o json"), (0, "job show {id}"), (0, "job approve {id}"), (0, "job watch {id}"), (5, "job cancel {id}"),
@@ -36,6 +39,7 @@ internal sealed class ReleasedDay(TestCluster nodes, Action<string> say)
     [
         "check-config", "completion", "context add", "context list", "context remove", "context use", "dev", "guard", "run", "init", "join", "leave", "node decommission", "raft recover", "raft remove", "snapshot restore",
         "event watch", "node watch", "route watch", "var watch", "component adopt", "component forget-data", "component import", "component take-over",
+        "component failover", "notify test", "ui",
     ];
 
     private int _turns;
@@ -81,6 +85,7 @@ internal sealed class ReleasedDay(TestCluster nodes, Action<string> say)
     private static async Task<Dictionary<string, string>> FilesAsync(Harness.Node at)
     {
         var files = new Dictionary<string, string> { ["place"] = Directory.CreateDirectory(at.PathOf("place")).FullName, ["snapshot"] = at.PathOf($"{Guid.NewGuid():N}.snapshot") };
+        files["export"] = at.PathOf($"{Guid.NewGuid():N}.export");
         foreach (var (name, text) in new Dictionary<string, string>
         {
             ["vars"] = "cluster:\n  imported: 1\n",

@@ -143,7 +143,8 @@ public sealed class DataHistoryTests
     [Fact]
     public void A_home_that_has_just_stopped_answering_makes_its_standby_the_last_copy()
     {
-        var catalog = new CopyList([], [new UnlistedNode(Held.Node, "n1", UnlistedReason.NoAnswer)]);
+        var standby = new DataCopy { Node = new NodeId("id2"), Folder = "db/0.standby", Role = CopyRole.Standby, Instance = Db };
+        var catalog = new CopyList([standby], [new UnlistedNode(Held.Node, "n1", UnlistedReason.NoAnswer)]);
         Assert.Throws<RpcException>(() => LastCopyCheck.RequireRemovable(State, "n2", catalog));
     }
 
@@ -169,6 +170,9 @@ public sealed class DataHistoryTests
         LastCopyCheck.RequireDrainable(State, "n1");
         Assert.Throws<RpcException>(() => LastCopyCheck.RequireRemovable(State, "n1"));
         LastCopyCheck.RequireRemovable(State, "n2");
+
+        // A folder that has been deleted since is no reason to refuse.
+        LastCopyCheck.RequireRemovable(State, "n1", new CopyList([], []));
 
         Kill("n1");
         Assert.Throws<RpcException>(() => LastCopyCheck.RequireRemovable(State, "n2"));

@@ -56,8 +56,8 @@ public static partial class CopyPolicy
         return [.. assigned.Concat(removed).OfType<LastCopy>()];
     }
 
-    /// <summary>The same, with the folders that earlier operations left behind.</summary>
-    /// <param name="catalog">The copies on all nodes that answered.</param>
+    /// <summary>The same, checked against the folders that exist, and with those that earlier operations left behind.</summary>
+    /// <param name="catalog">The copies on all nodes that answered, which must include this node.</param>
     public static IReadOnlyList<LastCopy> LastCopiesOn(ClusterState state, NodeId node, IReadOnlyList<DataCopy> catalog)
     {
         var retired = catalog
@@ -65,7 +65,8 @@ public static partial class CopyPolicy
             .Where(copy => AssignmentOfCopy(state, copy) is { } held && IsHomeUnavailable(state, held))
             .Where(copy => !catalog.Any(other => IsNewerElsewhere(state, other, copy)))
             .Select(copy => new LastCopy(copy.Instance!.Value, LastCopyKind.Retired));
-        return [.. LastCopiesOn(state, node).Concat(retired).DistinctBy(copy => copy.Instance)];
+        var present = catalog.Where(copy => copy.Node == node).Select(copy => copy.Instance).ToHashSet();
+        return [.. LastCopiesOn(state, node).Where(copy => present.Contains(copy.Instance)).Concat(retired).DistinctBy(copy => copy.Instance)];
     }
 
     /// <summary>
