@@ -161,7 +161,7 @@ internal static class RunningNotices
     private static Notice OfRun(AlertCode code, Assignment held, string text) => new(code, $"instance/{held.Instance}", text);
 
     private static IEnumerable<Notice> Stuck(ClusterState state) => state.Running.Assignments.All
-        .Where(held => held.Wanted && !LostHome.IsHomeGone(state, held) && state.Running.StatusOf(held) is { } status && IsStuck(status) && !IsReportedByUpdate(state, status))
+        .Where(held => (held.Wanted || AwaitsLostData(state, held)) && !LostHome.IsHomeGone(state, held) && state.Running.StatusOf(held) is { } status && IsStuck(status) && !IsReportedByUpdate(state, status))
         .Select(held => OfInstance(AlertCode.InstanceDown, held, Why(held.Instance, state.Running.StatusOf(held)!)) with { IsOutage = true });
 
     /// <summary>The alert of a halted update already names the instance that it waits for. No other state of an update may hide an outage.</summary>
@@ -177,4 +177,8 @@ internal static class RunningNotices
     /// <summary>An instance that its checks call unhealthy is restarted, or its component says otherwise.</summary>
     private static bool IsStuck(InstanceStatus status) => status.State is InstanceState.DataLost or InstanceState.CrashLoop or InstanceState.GaveUp or InstanceState.Failed
         || status is { State: InstanceState.Unhealthy, Note: StatusNote.RemovedUsersRemain };
+
+    /// <summary>An instance that was stopped for an update is not started again while its data is lost.</summary>
+    private static bool AwaitsLostData(ClusterState state, Assignment assignment) =>
+        IsWanted(state, assignment) && state.Running.StatusOf(assignment) is { State: InstanceState.DataLost };
 }

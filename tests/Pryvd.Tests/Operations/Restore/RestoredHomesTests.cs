@@ -67,6 +67,15 @@ public sealed class RestoredHomesTests : IDisposable
     }
 
     [Fact]
+    public void A_disk_from_before_the_fetch_does_not_count_as_restored()
+    {
+        Directory.Delete(_paths.Arriving(_order.Instance, Job), recursive: true);
+
+        Assert.Throws<IOException>(() => Homes.Put(_order, Job, Now));
+        Assert.Equal("present", Content(_paths.Home(_order.Instance)));
+    }
+
+    [Fact]
     public void Where_the_data_was_lost_the_backup_is_all_there_is()
     {
         Directory.Delete(_paths.Home(_order.Instance), recursive: true);

@@ -20,7 +20,15 @@ internal sealed class RestoredHomes(AgentPaths paths, string clusterId)
         var (home, restored, former) = Folders(held, job);
         if (!Directory.Exists(restored))
         {
-            _ = HomeMarker.Read(home) ?? throw new IOException($"{restored} is gone, and so is the data in {home}");
+            // Either this is a repetition, or the node has returned with a disk from before the copy was fetched.
+            var isExchanged = HomeMarker.Read(home) is { } present
+                && present.IsHomeOf(held)
+                && (isEmpty || Directory.Exists(former) || present.ReplacedAt is not null);
+            if (!isExchanged)
+            {
+                throw new IOException($"The fetched copy {restored} is gone, and {home} does not have its data.");
+            }
+
             return;
         }
 
