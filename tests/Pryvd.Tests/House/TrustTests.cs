@@ -16,7 +16,7 @@ public sealed partial class TrustTests
 
     /// <summary>The invariants, then the promises of each chapter. An id never changes, so the list only grows.</summary>
     private static IEnumerable<string> Ids =>
-        [.. Numbered("", 13), .. Numbered("M", 14), .. Numbered("O", 7), .. Numbered("R", 14), .. Numbered("H", 6), .. Numbered("S", 10), .. Numbered("T", 5), .. Numbered("V", 7), .. Numbered("G", 6)];
+        [.. Numbered("", 17), .. Numbered("M", 14), .. Numbered("O", 7), .. Numbered("R", 14), .. Numbered("H", 6), .. Numbered("S", 11), .. Numbered("T", 5), .. Numbered("V", 7), .. Numbered("G", 6)];
 
     [Fact]
     public void Every_promise_stands_once_in_order() =>

@@ -32,13 +32,15 @@ internal sealed class ComponentRun
 
     /// <param name="drift">Each clock is off by at most this share.</param>
     /// <param name="isCalm">Reports are neither lost nor very late.</param>
-    public ComponentRun(ulong seed, int nodes, double drift, bool isCalm = false)
+    /// <param name="storage">Makes the storage of each node; null for <see cref="CountingStorage"/>.</param>
+    public ComponentRun(ulong seed, int nodes, double drift, bool isCalm = false, Func<SimNode, INodeStorage>? storage = null)
     {
         (_random, IsCalm, Checks) = (new SeededRandom(seed), isCalm, new ComponentChecks(this));
         Found(nodes);
         Nodes = [.. Enumerable.Range(1, nodes).Select(i => new SimNode(this, i, 1 + (Drift() * drift)))];
         foreach (var node in Nodes)
         {
+            node.Storage = storage?.Invoke(node) ?? node.Storage;
             node.Start();
             node.Apply(State.Last);
         }
@@ -64,6 +66,15 @@ internal sealed class ComponentRun
     public IReadOnlyList<SimNode> Nodes { get; }
 
     public SimNode? Leader => _leader;
+
+    /// <summary>The interval at which agents and overseers see their clocks.</summary>
+    public int StepMs { get; init; } = 1;
+
+    /// <summary>Cluster time that was skipped instead of simulated. Monotonic clocks do not see it.</summary>
+    public long SkippedMs { get; set; }
+
+    /// <summary>The cluster's time.</summary>
+    public long NowMs => StartMs + SkippedMs + Heart.Now;
 
     public int Starts { get; private set; }
 
@@ -116,7 +127,7 @@ internal sealed class ComponentRun
     {
         var needs = Math.Max(CommandVersions.Of(command), command.RaiseClusterVersion?.Version ?? 0);
         SimulationException.Require(Nodes.All(node => node.Knows >= needs), $"{command.CommandCase} needs command set {needs}, and a node knows {Nodes.Min(node => node.Knows)}");
-        var committed = State.Commit(command, StartMs + Heart.Now);
+        var committed = State.Commit(command, NowMs);
         foreach (var node in Nodes)
         {
             Spread(node, committed.Index);
@@ -161,7 +172,7 @@ internal sealed class ComponentRun
         for (var end = Heart.Now + ms; Heart.Now < end;)
         {
             var isDue = false;
-            Heart.After(1, () => isDue = true);
+            Heart.After(StepMs, () => isDue = true);
             while (!isDue)
             {
                 Heart.Beat();
@@ -214,7 +225,7 @@ internal sealed class ComponentRun
         SetVars = new SetVars { Writes = { new VarWrite { Scope = "cluster", Key = "pryvd.dead_timeout_ms", Json = ByteString.CopyFromUtf8($"{ms}") } } },
     });
 
-    private bool Reaches(SimNode from, SimNode to) => from == to || !_cuts.Contains((from.Number, to.Number));
+    public bool Reaches(SimNode from, SimNode to) => from == to || !_cuts.Contains((from.Number, to.Number));
 
     private bool HasQuorum(SimNode node) =>
         node.IsUp && !node.IsFrozen && Nodes.Count(other => other.IsUp && !other.IsFrozen && Reaches(node, other) && Reaches(other, node)) * 2 > Nodes.Count;
@@ -229,6 +240,11 @@ internal sealed class ComponentRun
 
     private void Spread(SimNode node, LogIndex index) => Heart.After(Delay(50), () =>
     {
+        if (node.IsOffForGood)
+        {
+            return;
+        }
+
         if (node.IsUp && _leader is { } leader && !Reaches(leader, node))
         {
             Heart.After(200, () => Spread(node, index));

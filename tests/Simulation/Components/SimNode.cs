@@ -1,5 +1,4 @@
 using Pryv.Consensus;
-using Pryv.Internal.V1;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Drivers;
 using Pryvd.Leader;
@@ -12,14 +11,9 @@ namespace Simulation.Components;
 internal sealed class SimNode
 {
     private const int MeasuredMs = 20;
-    private const int TidyMs = 2_000;
-    private const int StandbyMs = 1_000;
 
     private readonly ComponentRun _run;
-    private AgentMemory _memory = AgentMemory.Empty;
     private readonly List<SimGuard> _orphans = [];
-    private readonly SortedSet<InstanceId> _homes = [];
-    private readonly SimWork _work;
     private readonly SimCopies _copies;
     private AgentCore? _agent;
     private int _life;
@@ -28,7 +22,8 @@ internal sealed class SimNode
     {
         (_run, Number, Rate, Id) = (run, number, rate, new NodeId($"id-n{number}"));
         Disk = new SimDisks { TakenFromStandby = run.Checks.GiveUp };
-        (Overseer, _copies, _work) = (new SimOverseer(run, this, Later), new SimCopies(run, this, Later), new SimWork(run, this, Later));
+        (Overseer, _copies) = (new SimOverseer(run, this, Later), new SimCopies(run, this, Later));
+        Storage = new CountingStorage(run, this);
     }
 
     public int Number { get; }
@@ -48,6 +43,18 @@ internal sealed class SimNode
 
     public SimOverseer Overseer { get; }
 
+    /// <summary>Replaced only before the daemon starts for the first time.</summary>
+    public INodeStorage Storage { get; set; }
+
+    /// <summary>The part of the agent's state that is on the disk.</summary>
+    public AgentMemory Memory { get; set; } = AgentMemory.Empty;
+
+    /// <summary>The machine is off and never starts again.</summary>
+    public bool IsOffForGood { get; set; }
+
+    /// <summary>During a shutdown: the agent has stopped all instances and the leader knows it.</summary>
+    public bool HasStoppedAll => _agent is { HasEnded: true };
+
     /// <summary>All that runs on the machine, under whatever guard.</summary>
     public IEnumerable<DriverInstance> Alive => Guard.Alive.Concat(_orphans.SelectMany(guard => guard.Alive));
 
@@ -66,49 +73,30 @@ internal sealed class SimNode
 
     public LogIndex Applied { get; private set; } = LogIndex.Zero;
 
+    /// <summary>The state as far as this node has applied it.</summary>
+    public ClusterState State => _run.State.At(Applied);
+
     private long BootMs => 1_000_000 + (long)(_run.Heart.Now * Rate);
 
     /// <summary>The daemon starts; what runs is found again.</summary>
     public void Start()
     {
         _life++;
-        _agent = new AgentCore(new AgentSelf(Id, $"{Id}-{_life}", $"n{Number}", "dc1", "10.0.0.1", "/s", new AgentPaths("/d")), _memory);
+        _agent = new AgentCore(new AgentSelf(Id, $"{Id}-{_life}", $"n{Number}", "dc1", "10.0.0.1", "/s", new AgentPaths("/d")), Memory);
         Overseer.Start();
         Measure();
         Follow();
-        Later(TidyMs, Tidy);
-        Later(StandbyMs, CopyStandbys);
+        Storage.Start();
     }
 
-    private void Tidy()
-    {
-        Disk.Tidy(_run.State.At(Applied), Id);
-        Later(TidyMs, Tidy);
-    }
-
-    /// <summary>Rounds of standbys: each is whole or does not happen, whoever dies in the middle.</summary>
-    private void CopyStandbys()
-    {
-        foreach (var held in _run.State.At(Applied).Running.Assignments.All.Where(held => held.Standby == Id && Disk.Standbys.GetValueOrDefault(held.Instance).Job == 0).ToList())
-        {
-            var source = _run.Nodes.Single(node => node.Id == held.Node);
-            if (source is { IsUp: true, IsFrozen: false } && source.Disk.Homes.TryGetValue(held.Instance, out var home) && _run.State.At(source.Applied).Running.Assignments.Find(held.Instance) is { } known && known.Node == source.Id && known.Standby == Id)
-            {
-                Disk.Standbys[held.Instance] = (home.Written, ComponentRun.StartMs + _run.Heart.Now, 0, held.History.StandbyTerm);
-            }
-        }
-
-        Later(StandbyMs + _run.Delay(500), CopyStandbys);
-    }
-
-    private void Measure() => ToAgent(new AgentEvent.Measured(
-        new NodeMeasure(4_000, 8_000, 1, 100, new Dictionary<string, string>()) { Homes = new HomeList(_homes.Count, [.. _homes]) }));
+    public void Measure() => ToAgent(new AgentEvent.Measured(
+        new NodeMeasure(4_000, 8_000, 1, 100, new Dictionary<string, string>()) { Homes = Storage.Homes }));
 
     public void KillDaemon()
     {
         _agent = null;
         Overseer.KillDaemon();
-        _work.KillDaemon();
+        Storage.KillDaemon();
     }
 
     /// <summary>The daemon is stopped as planned, and starts again after a while; a stop that nobody answers is a stop all the same.</summary>
@@ -170,8 +158,8 @@ internal sealed class SimNode
     {
         KillDaemon();
         _orphans.Add(Guard);
-        _homes.Clear();
-        (Guard, _memory, Applied) = (new SimGuard(), AgentMemory.Empty, LogIndex.Zero);
+        Storage.Wipe();
+        (Guard, Memory, Applied) = (new SimGuard(), AgentMemory.Empty, LogIndex.Zero);
     }
 
     public void Lead()
@@ -229,14 +217,14 @@ internal sealed class SimNode
 
     private void Follow()
     {
-        _work.Look(_run.State.At(Applied));
+        Storage.Look(_run.State.At(Applied));
         _copies.Look(_run.State.At(Applied));
         ToAgent(new AgentEvent.OrdersChanged(Orders.Of(_run.State.At(Applied), Id, Epoch.First, Applied)));
         Overseer.Hear(new OverseerEvent.Changed(_run.State.At(Applied), Applied));
     }
 
     /// <summary>Something of this life of the daemon, later; a machine that stands still does it when it goes on.</summary>
-    private void Later(int ms, Action action)
+    public void Later(int ms, Action action)
     {
         var life = _life;
         _run.Heart.After(ms, () =>
@@ -256,10 +244,10 @@ internal sealed class SimNode
     {
         switch (effect)
         {
-            case AgentEffect.Remember remember: _memory = remember.Memory; break;
+            case AgentEffect.Remember remember: Memory = remember.Memory; break;
             case AgentEffect.ListRuns: Later(_run.Delay(5), () => ToAgent(new AgentEvent.RunsListed(Guard.All))); break;
             case AgentEffect.MakeVersion make: Later(_run.Delay(20), () => ToAgent(new AgentEvent.VersionMade(make.Key))); break;
-            case AgentEffect.MakeFolder make: Later(_run.Delay(5), () => MakeFolder(make.Assignment)); break;
+            case AgentEffect.MakeFolder make: Later(_run.Delay(5), () => Storage.MakeFolder(make.Assignment)); break;
             case AgentEffect.Start start: Later(_run.Delay(10), () => Begin(start.Order)); break;
             case AgentEffect.Stop stop: Later(_run.Delay(3_000), () => End(stop)); break;
             case AgentEffect.SetLease lease: Later(_run.Delay(20), () => Guard.SetLease(lease.Instance, lease.Run, lease.LeaseEndBootMs)); break;
@@ -271,33 +259,31 @@ internal sealed class SimNode
             case AgentEffect.Forget forget: Guard.Forget(forget.Instance, forget.Run); break;
             case AgentEffect.Watch watch: Later(MeasuredMs, () => ToAgent(new AgentEvent.CheckTurned(watch.Run.Instance, watch.Run.Run, !watch.Assignment.Spec.Command.Contains(ComponentRun.Unhealthy), ""))); break;
             case AgentEffect.Verify verify: Later(MeasuredMs, () => ToAgent(new AgentEvent.Verified(verify.Run.Instance, verify.Run.Run, verify.Assignment.Spec.Command.Contains(ComponentRun.Unverified) ? "it is wrong" : null))); break;
+            case AgentEffect.Thaw thaw: Later(_run.Delay(600), () => Storage.Thaw(thaw)); break;
             case AgentEffect.Report report: Report(report); break;
             case AgentEffect.Fault fault: throw new InvalidOperationException($"a fault holds up {fault.Instance}", fault.Failure);
-        }
-    }
-
-    private void MakeFolder(Assignment order)
-    {
-        if (_run.Writes && order.Spec.KeepsData && !Disk.Make((order.Whole ?? order) with { HomeMade = order.HomeMade }))
-        {
-            ToAgent(new AgentEvent.FolderFailed(order.Instance, order.Generation, "the home is lost", DataLost: true));
-            return;
-        }
-
-        ToAgent(new AgentEvent.FolderMade(order.Instance, order.Generation));
-        if (order.Spec.KeepsData && _homes.Add(order.Instance.Whole))
-        {
-            Later(_run.Delay(2_000), Measure);
         }
     }
 
     private void Begin(StartOrder order)
     {
         var run = Guard.Start(order, BootMs);
-        _run.Checks.RequireAllWrites(this, order.Instance.Whole);
+        Storage.OnStarted(order);
         _run.Note($"n{Number} starts {order.Instance} generation {order.Generation}");
         ToAgent(new AgentEvent.Started(run));
     }
+
+    /// <summary>The program of a run exits by itself.</summary>
+    public void Crash(InstanceId instance, long run)
+    {
+        if (Guard.End(instance, run, RunEndCause.Exited, BootMs) is { } ended)
+        {
+            ToAgent(new AgentEvent.RunEnded(ended));
+        }
+    }
+
+    /// <summary>Sets the replica of a stopped daemon to the newest state, as a snapshot from the leader does.</summary>
+    public void InstallSnapshot() => Applied = _run.State.Last;
 
     private void End(AgentEffect.Stop stop)
     {
@@ -310,8 +296,7 @@ internal sealed class SimNode
     private void Report(AgentEffect.Report report)
     {
         var sequence = report.Message.Sequence;
-        report.Message.Work.Add(_work.Reports(_run.State.At(Applied)));
-        report.Message.Standbys.Add(Disk.Standbys.Select(item => new StandbyReport { Component = item.Key.Component, Ordinal = item.Key.Number, MomentMs = item.Value.MomentMs, Term = item.Value.Term }));
+        Storage.AddTo(report.Message);
         var isAnswered = false;
         Later(report.PatienceMs, () =>
         {

@@ -1,5 +1,6 @@
 using Pryv.Consensus;
 using Pryvd.Leader;
+using Pryvd.Planning;
 
 namespace Simulation.Components;
 
@@ -16,6 +17,9 @@ internal sealed class SimOverseer(ComponentRun run, SimNode node, Action<int, Ac
 
     /// <summary>It takes itself for the leader.</summary>
     public bool ThinksItLeads { get; private set; }
+
+    /// <summary>What the planner would see now; null while the node does not lead.</summary>
+    public PlanInput? Input => _overseer?.Input;
 
     private TimeSpan Monotonic => TimeSpan.FromMilliseconds(run.Heart.Now * node.Rate);
 

@@ -15,7 +15,7 @@ public sealed partial class MutationTests(ITestOutputHelper output)
     /// <summary>A change of the sources can take a bug its place. This is seen at once, without any build.</summary>
     [Fact]
     public void Each_bug_can_be_planted() =>
-        Assert.All([.. Mutant.All, .. LeaseMutants.All, .. MoveMutants.All, .. ReplicaMutants.All], mutant => Assert.Equal(2, MutatedCopy.Source(mutant).Split(mutant.Original).Length));
+        Assert.All([.. Mutant.All, .. LeaseMutants.All, .. MoveMutants.All, .. ReplicaMutants.All, .. DataMutants.All], mutant => Assert.Equal(2, MutatedCopy.Source(mutant).Split(mutant.Original).Length));
 
     /// <summary>Plants one after the other. A run takes one processor, so kinds of bugs have classes of their own: those run beside each other.</summary>
     /// <param name="test">Part of the name of the test that is to find them.</param>

@@ -1,0 +1,86 @@
+using Pryv.Internal.V1;
+using Pryvd.Agent.Core;
+using Pryvd.Agent.Drivers;
+using Pryvd.Model;
+using Pryvd.Model.Components;
+
+namespace Simulation.Components;
+
+/// <summary>Storage without files: each copy is a number of writes in <see cref="SimDisks"/>.</summary>
+internal sealed class CountingStorage(ComponentRun run, SimNode node) : INodeStorage
+{
+    private const int TidyMs = 2_000;
+    private const int StandbyMs = 1_000;
+
+    private readonly SortedSet<InstanceId> _homes = [];
+    private readonly SimWork _work = new(run, node, node.Later);
+
+    public HomeList Homes => new(_homes.Count, [.. _homes]);
+
+    public void Start()
+    {
+        node.Later(TidyMs, Tidy);
+        node.Later(StandbyMs, CopyStandbys);
+    }
+
+    public void KillDaemon() => _work.KillDaemon();
+
+    public void Wipe() => _homes.Clear();
+
+    public void Look(ClusterState state) => _work.Look(state);
+
+    public void OnStarted(StartOrder order) => run.Checks.RequireAllWrites(node, order.Instance.Whole);
+
+    public void Thaw(AgentEffect.Thaw thaw) => node.ToAgent(new AgentEvent.Thawed(thaw.Run.Instance, thaw.Run.Run, null));
+
+    public void AddTo(AgentReport report)
+    {
+        report.Work.Add(_work.Reports(run.State.At(node.Applied)));
+        foreach (var (instance, standby) in node.Disk.Standbys)
+        {
+            report.Standbys.Add(new StandbyReport
+            {
+                Component = instance.Component,
+                Ordinal = instance.Number,
+                MomentMs = standby.MomentMs,
+                Term = standby.Term,
+            });
+        }
+    }
+
+    public void MakeFolder(Assignment order)
+    {
+        if (run.Writes && order.Spec.KeepsData && !node.Disk.Make((order.Whole ?? order) with { HomeMade = order.HomeMade }))
+        {
+            node.ToAgent(new AgentEvent.FolderFailed(order.Instance, order.Generation, "the home is lost", DataLost: true));
+            return;
+        }
+
+        node.ToAgent(new AgentEvent.FolderMade(order.Instance, order.Generation));
+        if (order.Spec.KeepsData && _homes.Add(order.Instance.Whole))
+        {
+            node.Later(run.Delay(2_000), node.Measure);
+        }
+    }
+
+    private void Tidy()
+    {
+        node.Disk.Tidy(run.State.At(node.Applied), node.Id);
+        node.Later(TidyMs, Tidy);
+    }
+
+    /// <summary>Rounds of standbys: each is whole or does not happen, whoever dies in the middle.</summary>
+    private void CopyStandbys()
+    {
+        foreach (var held in run.State.At(node.Applied).Running.Assignments.All.Where(held => held.Standby == node.Id && node.Disk.Standbys.GetValueOrDefault(held.Instance).Job == 0).ToList())
+        {
+            var source = run.Nodes.Single(other => other.Id == held.Node);
+            if (source is { IsUp: true, IsFrozen: false } && source.Disk.Homes.TryGetValue(held.Instance, out var home) && run.State.At(source.Applied).Running.Assignments.Find(held.Instance) is { } known && known.Node == source.Id && known.Standby == node.Id)
+            {
+                node.Disk.Standbys[held.Instance] = (home.Written, ComponentRun.StartMs + run.Heart.Now, 0, held.History.StandbyTerm);
+            }
+        }
+
+        node.Later(StandbyMs + run.Delay(500), CopyStandbys);
+    }
+}

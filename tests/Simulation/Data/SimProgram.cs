@@ -1,0 +1,31 @@
+using System.Globalization;
+using Microsoft.Win32.SafeHandles;
+using Pryvd.Agent.Drivers;
+
+namespace Simulation.Data;
+
+/// <summary>A running instance. Like a real process it keeps its file open, whatever happens to the folder.</summary>
+internal sealed class SimProgram(StartOrder order, string home, long startedMs) : IDisposable
+{
+    private readonly SafeFileHandle _file = DataFile.Open(home);
+
+    public StartOrder Order => order;
+
+    public int Format { get; } = FormatOf(order.Command);
+
+    public DataFile Data { get; private set; } = DataFile.Read(home);
+
+    /// <summary>The cluster's time of the start, as long as the data has been frozen ever since; otherwise null.</summary>
+    public long? FrozenSinceStartMs { get; private set; } = DataFile.Read(home).IsFrozen ? startedMs : null;
+
+    public static int FormatOf(IReadOnlyList<string> command) => int.Parse(command[1], CultureInfo.InvariantCulture);
+
+    public void Save(DataFile data)
+    {
+        FrozenSinceStartMs = data.IsFrozen ? FrozenSinceStartMs : null;
+        Data = data;
+        data.WriteTo(_file);
+    }
+
+    public void Dispose() => _file.Dispose();
+}

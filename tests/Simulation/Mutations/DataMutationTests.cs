@@ -1,0 +1,35 @@
+using Simulation.Data;
+using Xunit.Abstractions;
+
+namespace Simulation.Mutations;
+
+/// <summary>S11: the check of each data rule finds a bug that breaks this rule.</summary>
+[Trait("Category", "Mutation")]
+public sealed class DataMutationTests(ITestOutputHelper output)
+{
+    private const int Seeds = 1_000;
+
+    /// <summary>Rules up to this one are broken by faults of machines. The others are broken where two operations meet.</summary>
+    private const int LastRuleOfFaults = 2;
+
+    [MutationFact]
+    public void The_check_of_each_data_rule_finds_its_planted_bug()
+    {
+        using var copy = new MutatedCopy();
+        var missed = new List<string>();
+        foreach (var mutant in MutationFactAttribute.Of(DataMutants.All))
+        {
+            var rule = DataMutants.All.ToList().IndexOf(mutant) + 1;
+            var test = rule <= LastRuleOfFaults ? nameof(MixedOperationTests) : nameof(OperationPairTests);
+            var finding = copy.Run(mutant, test, Seeds).Split('\n')
+                .FirstOrDefault(line => line.Contains(DataChecker.Heading(rule), StringComparison.Ordinal));
+            output.WriteLine($"{mutant.Name}: {finding?.Trim() ?? "not found"}");
+            if (finding is null)
+            {
+                missed.Add(mutant.Name);
+            }
+        }
+
+        Assert.Empty(missed);
+    }
+}
