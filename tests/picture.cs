@@ -6,7 +6,7 @@ using System.Diagnostics;
 using System.Globalization;
 using PuppeteerSharp;
 
-// make picture: the cluster of 'pryvd dev' with its examples, of which one is being updated, as a browser shows it.
+// make picture: takes a browser screenshot of a 'pryvd dev' cluster while one of its examples is being updated.
 // dotnet run tests/picture.cs -- PROGRAM FILE
 const string browserPath = "/usr/bin/chromium";
 const string view = "nodes/component:registry";
@@ -52,7 +52,7 @@ finally
     End(door);
     End(cluster);
 
-    // What the last daemon started may still write its last lines.
+    // Processes that the last daemon started may still be writing their last lines.
     Process.Start("sh", ["-c", $"until rm -rf '{data}' 2>/dev/null; do sleep 0.1; done"]).WaitForExit();
 }
 
@@ -67,7 +67,7 @@ void End(Process? process)
     }
 }
 
-// What it prints after these words.
+// Returns the rest of the first output line that contains the prefix.
 async Task<string> FoundAsync(Process process, string words)
 {
     while (await process.StandardOutput.ReadLineAsync() is { } line)
@@ -79,7 +79,7 @@ async Task<string> FoundAsync(Process process, string words)
         }
     }
 
-    throw new InvalidOperationException("'pryvd' has ended; it says why above.");
+    throw new InvalidOperationException("'pryvd' exited; see its output above.");
 }
 
 async Task CommandAsync(params string[] arguments)
@@ -88,7 +88,7 @@ async Task CommandAsync(params string[] arguments)
     await command.WaitForExitAsync();
     if (command.ExitCode != 0)
     {
-        throw new InvalidOperationException($"'pryvd {string.Join(' ', arguments)}' ended with {command.ExitCode}.");
+        throw new InvalidOperationException($"'pryvd {string.Join(' ', arguments)}' exited with code {command.ExitCode}.");
     }
 }
 

@@ -22,21 +22,23 @@ using Serilog.Extensions.Logging;
 namespace Pryvd;
 
 /// <summary>
-/// The composition root of the daemon. The order: the lock on the data folder before anything is read, the socket before the
-/// membership, so that status answers from the first moment on; closing goes the other way round.
+/// The composition root of the daemon. The data folder is locked before anything is read. The socket opens before the membership
+/// starts, so that status requests are answered immediately. Shutdown runs in reverse order.
 /// </summary>
 [SupportedOSPlatform("linux")]
 public static class Daemon
 {
     private static readonly TimeSpan StallLimit = TimeSpan.FromSeconds(5);
 
-    /// <summary>A busy disk may take seconds, and a leader has made way by then; this long is a disk that hangs.</summary>
+    /// <summary>
+    /// A disk that does not respond for this long is considered hung. A disk that is only busy may take seconds, and a leader has
+    /// stepped down by then.
+    /// </summary>
     private static readonly TimeSpan DiskLimit = TimeSpan.FromSeconds(15);
 
-    /// <summary>Runs until stopped.</summary>
-    /// <param name="options">How this node runs.</param>
-    /// <param name="reread">Reads the configuration again, when SIGHUP asks for it.</param>
-    /// <param name="stop">Ends it, as SIGTERM does.</param>
+    /// <summary>Runs the daemon until it is stopped.</summary>
+    /// <param name="reread">Reloads the configuration on SIGHUP.</param>
+    /// <param name="stop">Stops the daemon, as SIGTERM does.</param>
     /// <returns>The exit code.</returns>
     public static async Task<int> Run(DaemonOptions options, Func<ConfigResult> reread, CancellationToken stop)
     {
@@ -50,7 +52,7 @@ public static class Daemon
         catch (Exception failure) when (failure is StartupException or IdentityException or StoreException or DiskException or LogDamageException or LogVersionException or InvariantException or JsonException or IOException)
         {
             log.Fatal(
-                failure is StartupException ? "pryvd cannot start: {Reason}" : "pryvd cannot start with what is in {Folder}: {Reason}",
+                failure is StartupException ? "pryvd cannot start: {Reason}" : "pryvd cannot start with the data in {Folder}: {Reason}",
                 failure is StartupException ? [failure.Message] : [options.DataDir, failure.Message]);
             return 1;
         }
@@ -83,7 +85,7 @@ public static class Daemon
         using var joining = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var join = JoinByItselfAsync(host, joining.Token);
         using var memory = QuietCollection.Start();
-        log.Information("pryvd {Version} runs: socket {Socket}, peer port {Listen}, reached at {Address}", NodeFacts.Version, options.Socket, options.Listen, host.Address);
+        log.Information("pryvd {Version} is running: socket {Socket}, peer port {Listen}, reachable at {Address}", NodeFacts.Version, options.Socket, options.Listen, host.Address);
 
         var exit = await UntilStoppedAsync(host, log, stop);
 
@@ -111,7 +113,9 @@ public static class Daemon
         }
     }
 
-    /// <summary>Whether the loop that matters still turns and the disk still answers; systemd's watchdog asks.</summary>
+    /// <summary>
+    /// Liveness check for the systemd watchdog: the session's main loop is making progress and the disk is responding.
+    /// </summary>
     internal static bool IsAlive(NodeHost host) =>
         host.Standing != NodeStanding.Running || host.Session is not { } session
         || (Stopwatch.GetElapsedTime(session.LastStepTimestamp) < StallLimit && session.DiskSilence < DiskLimit);
@@ -124,7 +128,7 @@ public static class Daemon
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            // The daemon stops; the next start goes on with it.
+            // The daemon is stopping. Joining resumes at the next start.
         }
         catch (Exception failure)
         {
@@ -142,11 +146,11 @@ public static class Daemon
             return 0;
         }
 
-        log.Fatal("pryvd stops, because it could not rely on what it has any more: {Reason}", (await host.Fatal.ConfigureAwait(false)).Message);
+        log.Fatal("pryvd is stopping because it can no longer trust its own state: {Reason}", (await host.Fatal.ConfigureAwait(false)).Message);
         return 1;
     }
 
-    /// <summary>A planned stop costs no election.</summary>
+    /// <summary>Transfers leadership, so that a planned stop does not cause an election.</summary>
     private static async Task HandOverAsync(NodeHost host, Serilog.ILogger log)
     {
         if (host.Session is not MemberSession { Leads: true } session || session.Runner.Status.Configuration.Voters.Count() <= 1)
@@ -160,7 +164,7 @@ public static class Daemon
         }
         else
         {
-            log.Warning("Leadership could not be handed over before the stop: no other voter took it in time. The others elect a leader when this one is silent");
+            log.Warning("Leadership could not be handed over before the stop: no other voter took it in time. The others will elect a leader after the election timeout");
         }
     }
 }

@@ -8,7 +8,7 @@ if (!OperatingSystem.IsLinux())
     return await CommandLine.Run(args, parts: null);
 }
 
-// The guard is small because nothing else is loaded into it, the CLI's parser included.
+// To keep the guard process small, nothing else is loaded into it, not even the CLI parser.
 return GuardOptions.Read(args) is { } guard
     ? GuardProcess.Run(guard)
     : await CommandLine.Run(args, new CliParts(Daemon.Run, GuardProcess.Run, new OfflineSnapshots(TimeProvider.System)));

@@ -38,7 +38,7 @@ internal sealed class SessionTasks(NodeHost host, LeaderCalls leader, NodeAgent?
     }
 
     private static Task<(string Output, string? Problem)> RejectCommand(IReadOnlyList<string> command, TimeSpan timeout, int maxOutput, CancellationToken cancel) =>
-        Task.FromResult<(string, string?)>(("", "was not run: this node runs no commands"));
+        Task.FromResult<(string, string?)>(("", "was not run: this node does not run commands"));
 
     /// <summary>The check reads every row, so it waits until the busiest part of the start is over.</summary>
     private static async Task CheckIntegrityAsync(ClusterSession session)

@@ -6,19 +6,19 @@ using Benchmarks.Storing;
 
 namespace Benchmarks;
 
-/// <summary>The command line: its options, and the run they ask for.</summary>
+/// <summary>Defines the command line of the benchmarks.</summary>
 internal static class BenchCommand
 {
     private static readonly Option<int> Pairs = Number("--pairs", 5, "How many times each scenario is run with each product.");
-    private static readonly Option<string> Only = Text("--only", "", "Names of scenarios, with commas between; all when not given.");
-    private static readonly Option<string> Products = Text("--products", "pryvd,etcd", "One of them to look at it alone.");
+    private static readonly Option<string> Only = Text("--only", "", "Comma-separated scenario names; all by default.");
+    private static readonly Option<string> Products = Text("--products", "pryvd,etcd", "The products to measure; name one to skip the comparison.");
     private static readonly Option<string> Pryvd = Text("--pryvd", "out/publish/pryvd", "The program to measure.");
     private static readonly Option<string> Directory = Text("--dir", "out/bench", "Where the clusters keep their data; a folder on a disk.");
     private static readonly Option<string> Output = Text("--out", "out", "Where bench-*.jsonl is written.");
     private static readonly Option<double> WarmUp = Seconds("--warmup", 10, "Seconds of load that are not counted.");
     private static readonly Option<double> Span = Seconds("--seconds", 10, "Seconds of load that are counted; leader-changes takes six times as long.");
     private static readonly Option<int> Vars = Number("--vars", 100_000, "How many keys a full cluster holds.");
-    private static readonly Option<int> Faults = Number("--faults", 10, "How many leaders are taken from each cluster.");
+    private static readonly Option<int> Faults = Number("--faults", 10, "How many times the leader of each cluster is killed or suspended.");
 
     public static RootCommand Create(Func<BenchOptions, Task<int>> run)
     {
@@ -28,17 +28,17 @@ internal static class BenchCommand
         };
         root.SetAction((parsed, _) => run(Read(parsed)));
         root.Add(Alone("planner", "How long plans take at 100, 1,000 and 5,000 nodes.", (_, output, _) => Planning.PlannerBench.Run(output)));
-        root.Add(Alone("state", "What a write costs in the replicated state of one node.", (options, output, _) => new StateBench(options, output).RunAsync()));
-        root.Add(Alone("failover-components", "From a node's death to its instance healthy elsewhere; --pairs times each.", (options, output, stop) => new FailoverBench(options, output).RunAsync(stop)));
-        root.Add(Alone("configure", "From a variable that is set to the file made from it on the last of three nodes.", (options, output, stop) => new ConfigureBench(options, output).RunAsync(stop)));
-        root.Add(Alone("collect", "From a line that an instance writes to a search on another node that finds it.", (options, output, stop) => new CollectBench(options, output).RunAsync(stop)));
-        root.Add(Alone("render", "The files of 10,000 instances, made anew after one change.", (_, output, stop) => RenderBench.RunAsync(output, stop)));
-        root.Add(Alone("users", "A million users: time to add them, memory, look-ups a second; and how long a user that moves cannot write.", (options, output, stop) => new UsersBench(options, output).RunAsync(stop)));
+        root.Add(Alone("state", "The cost of a write to the replicated state of one node.", (options, output, _) => new StateBench(options, output).RunAsync()));
+        root.Add(Alone("failover-components", "Time from a node's death until its instance is healthy on another node; each case runs --pairs times.", (options, output, stop) => new FailoverBench(options, output).RunAsync(stop)));
+        root.Add(Alone("configure", "Time from setting a variable until a file that uses it is rendered on all three nodes.", (options, output, stop) => new ConfigureBench(options, output).RunAsync(stop)));
+        root.Add(Alone("collect", "Time from writing a log line until a search on another node finds it.", (options, output, stop) => new CollectBench(options, output).RunAsync(stop)));
+        root.Add(Alone("render", "Time to render the files of 10,000 instances again after one change.", (_, output, stop) => RenderBench.RunAsync(output, stop)));
+        root.Add(Alone("users", "A million users: time to add them, memory, lookups per second, and how long a user cannot write during a move.", (options, output, stop) => new UsersBench(options, output).RunAsync(stop)));
         root.Add(Alone("scrape", "Metrics and host names of 10,000 instances.", (_, output, _) => ScrapeBench.RunAsync(output)));
-        root.Add(Alone("move", "2 GB that move with their instance, beside rsync over ssh; and for how long the instance does not run. --pairs times each.", (options, output, stop) => new MoveBench(options, output).RunAsync(stop)));
-        root.Add(Alone("hold", "For how long an instance of 2 GB that writes 10 MB a second stands still while it is saved, and gets a standby; --pairs of each. And what a round costs a quiet one.", (options, output, stop) => new HoldBench(options, output).RunAsync(stop)));
-        root.Add(Alone("fifty", "Fifty daemons on this machine: memory, processor, and how soon a dead one is noticed.", (options, output, stop) => new FiftyBench(options, output).RunAsync(stop)));
-        root.Add(Alone("reports", "What a thousand reporting nodes cost a leader, and how many durable placements a second it makes.", (options, output, stop) => new ReportsBench(options, output).RunAsync(stop)));
+        root.Add(Alone("move", "Time to move an instance with 2 GB of data, compared with rsync over ssh, and its downtime; each runs --pairs times.", (options, output, stop) => new MoveBench(options, output).RunAsync(stop)));
+        root.Add(Alone("hold", "How long an instance with 2 GB that writes 10 MB/s is paused for a backup and for a standby sync (--pairs times each), and the cost of syncing an idle instance.", (options, output, stop) => new HoldBench(options, output).RunAsync(stop)));
+        root.Add(Alone("fifty", "Fifty daemons on this machine: memory, CPU, and the time to detect a dead node.", (options, output, stop) => new FiftyBench(options, output).RunAsync(stop)));
+        root.Add(Alone("reports", "The leader's load with a thousand reporting nodes, and its durable placements per second.", (options, output, stop) => new ReportsBench(options, output).RunAsync(stop)));
         root.Add(Builds());
         return root;
     }
@@ -46,7 +46,7 @@ internal static class BenchCommand
     private static Command Builds()
     {
         var programs = new Argument<string[]>("programs") { Arity = ArgumentArity.OneOrMore, Description = "Paths of pryvd, or etcd; the others are compared with the first." };
-        var clients = Number("--clients", 64, "How many ask at once.");
+        var clients = Number("--clients", 64, "Number of concurrent clients.");
         var reads = new Option<bool>("--reads") { Description = "Linearizable reads instead of writes." };
         var command = new Command("builds", "Several builds under the same load in short turns: --pairs turns of --seconds, after --warmup each.")
         {
@@ -57,7 +57,7 @@ internal static class BenchCommand
         return command;
     }
 
-    /// <summary>A measurement of pryvd alone.</summary>
+    /// <summary>Creates a subcommand that measures only pryvd, without a comparison to etcd.</summary>
     private static Command Alone(string name, string says, Func<BenchOptions, TextWriter, CancellationToken, Task> measure)
     {
         var command = new Command(name, says) { Pairs, Pryvd, Directory };

@@ -1,4 +1,4 @@
 namespace Benchmarks;
 
-/// <summary>The run cannot go on, or what was measured cannot be right; the message says why.</summary>
+/// <summary>Thrown when the run cannot continue or a measurement is invalid.</summary>
 internal sealed class BenchException(string message) : Exception(message);

@@ -1,13 +1,13 @@
 namespace Benchmarks;
 
-/// <summary>What a run was asked for.</summary>
-/// <param name="Only">Names of scenarios; none means all.</param>
-/// <param name="Products">Both for a comparison; one to look at one alone.</param>
-/// <param name="Directory">Where the clusters keep their data, on a real disk.</param>
-/// <param name="Output">Where the lines of JSON go.</param>
-/// <param name="Span">How long a load is counted, after its warm-up.</param>
-/// <param name="Vars">How many keys a full cluster holds.</param>
-/// <param name="Faults">How many times a leader is taken away from each cluster.</param>
+/// <summary>The options of a benchmark run.</summary>
+/// <param name="Only">Names of the scenarios to run. Empty means all.</param>
+/// <param name="Products">The products to measure: both for a comparison, or only one.</param>
+/// <param name="Directory">Data directory of the clusters. It must be on a real disk.</param>
+/// <param name="Output">Directory for the JSON Lines result file.</param>
+/// <param name="Span">How long a load is measured, after its warm-up.</param>
+/// <param name="Vars">Number of keys in a full cluster.</param>
+/// <param name="Faults">How many times the leader of each cluster is killed or suspended.</param>
 internal sealed record BenchOptions(
     int Pairs,
     IReadOnlyList<string> Only,

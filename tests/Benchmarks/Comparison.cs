@@ -5,13 +5,13 @@ using Grpc.Core;
 
 namespace Benchmarks;
 
-/// <summary>The whole run: pair by pair, scenario by scenario, one product right after the other, each time with a fresh cluster.</summary>
+/// <summary>Runs every scenario for every pair. The products run back to back, each time on a fresh cluster.</summary>
 internal sealed class Comparison(BenchOptions options, IReadOnlyList<IProduct> products, JsonLines lines, TextWriter output, TimeProvider time)
 {
     private readonly List<Sample> _samples = [];
     private int _clusters;
 
-    /// <summary>How many runs came to no result.</summary>
+    /// <summary>Number of runs that produced no result.</summary>
     public int Failures { get; private set; }
 
     public async Task<IReadOnlyList<Sample>> RunAsync(CancellationToken stop)
@@ -31,7 +31,9 @@ internal sealed class Comparison(BenchOptions options, IReadOnlyList<IProduct> p
         return _samples;
     }
 
-    /// <summary>A run that fails is said and counted; the others go on, so that one fault does not cost an hour.</summary>
+    /// <summary>
+    /// A failed run is reported and counted, and the other runs continue, so that one failure does not waste an hour.
+    /// </summary>
     private async Task RunAsync(int pair, IScenario scenario, IProduct product, CancellationToken stop)
     {
         stop.ThrowIfCancellationRequested();

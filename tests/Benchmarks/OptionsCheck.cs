@@ -2,15 +2,15 @@ using Benchmarks.Scenarios;
 
 namespace Benchmarks;
 
-/// <summary>Refuses options that no run can follow, before anything is started.</summary>
+/// <summary>Rejects invalid options before anything is started.</summary>
 internal static class OptionsCheck
 {
     private static readonly string[] Products = ["pryvd", "etcd"];
 
-    // sun_path of struct sockaddr_un, less its closing zero, less the process id and number of a cluster and the name of a socket.
+    // The size of sockaddr_un.sun_path, minus the terminating zero, the process id, the cluster number and the socket name.
     private const int MaxDirectory = 107 - 24;
 
-    /// <exception cref="BenchException">What is wrong and what would be right.</exception>
+    /// <exception cref="BenchException">An option is invalid. The message names the valid values.</exception>
     public static void Check(BenchOptions options)
     {
         var scenarios = AllScenarios.List.Select(s => s.Name).ToArray();
@@ -21,12 +21,12 @@ internal static class OptionsCheck
         Must(options.Vars is > 0 and <= Pryvd.Commands.Limits.Vars, $"--vars takes 1 to {Pryvd.Commands.Limits.Vars}");
         Must(options.Span.TotalSeconds is > 0 and <= 3_600, "--seconds takes up to 3600");
         Must(options.WarmUp.TotalSeconds is >= 0 and <= 3_600, "--warmup takes up to 3600");
-        Must(options.Directory.Length <= MaxDirectory, $"--dir takes a path of at most {MaxDirectory} characters, as sockets stand in it");
+        Must(options.Directory.Length <= MaxDirectory, $"--dir takes a path of at most {MaxDirectory} characters, because Unix sockets are created in it");
         CheckProgram(options.Pryvd);
     }
 
     /// <inheritdoc cref="Check"/>
-    public static void CheckProgram(string path) => Must(File.Exists(path), $"there is no program {path}; make publish builds one, whose path can be given");
+    public static void CheckProgram(string path) => Must(File.Exists(path), $"{path} does not exist; build it with 'make publish' and pass its path");
 
     private static void Must(bool holds, string otherwise)
     {

@@ -7,7 +7,7 @@ using var stopping = new StopSignals();
 var command = BenchCommand.Create(options => RunAsync(options, stopping.Token));
 try
 {
-    // Signals are ours: a run ends only once its members have.
+    // StopSignals handles signals, so that the run exits only after its cluster members have exited.
     return await command.Parse(args).InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null, EnableDefaultExceptionHandler = false });
 }
 catch (BenchException e)
@@ -17,7 +17,7 @@ catch (BenchException e)
 }
 catch (OperationCanceledException) when (stopping.Token.IsCancellationRequested)
 {
-    await Console.Error.WriteLineAsync("error: the run was stopped; what it had measured until then is in its file");
+    await Console.Error.WriteLineAsync("error: the run was stopped; the results so far are in the output file");
     return 130;
 }
 

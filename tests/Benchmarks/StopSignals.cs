@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Benchmarks;
 
-/// <summary>SIGINT, SIGTERM and SIGHUP ask the run to stop instead of ending the process, so that no member is left behind.</summary>
+/// <summary>Turns SIGINT, SIGTERM and SIGHUP into a cancellation, so that no cluster member is left running.</summary>
 internal sealed class StopSignals : IDisposable
 {
     private readonly CancellationTokenSource _stop = new();

@@ -2,12 +2,12 @@ using System.Diagnostics;
 
 namespace Benchmarks;
 
-/// <summary>Waits for a condition; a deadline bounds each wait, and its failure says what did not come.</summary>
+/// <summary>Waits for a condition with a timeout. The error names the condition that was not met.</summary>
 internal static class Until
 {
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(10);
 
-    /// <param name="pace">Between two looks; longer where a look is work for what is measured.</param>
+    /// <param name="pace">Polling interval. Use a longer one if polling puts load on the system under test.</param>
     public static async Task HoldsAsync(string what, Func<Task<bool>> condition, TimeSpan patience, CancellationToken stop, TimeSpan? pace = null)
     {
         var started = Stopwatch.GetTimestamp();
@@ -15,7 +15,7 @@ internal static class Until
         {
             if (Stopwatch.GetElapsedTime(started) > patience)
             {
-                throw new BenchException($"after {patience.TotalSeconds:F0} s still not so: {what}");
+                throw new BenchException($"timed out after {patience.TotalSeconds:F0} s waiting until: {what}");
             }
 
             await Task.Delay(pace ?? Pace, stop);

@@ -7,12 +7,14 @@ using Xunit.Abstractions;
 
 namespace EndToEnd;
 
-/// <summary>S5, S6: backups of real daemons, with restic, and a whole installation that begins again from them.</summary>
+/// <summary>S5, S6: backups of real daemons with restic, and recovery of a whole installation from the backups.</summary>
 public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
-    /// <summary>Does not start with data in which somebody left the file <c>bad</c>, and says when its hooks ran.</summary>
+    /// <summary>
+    /// A component that fails to start if its data contains the file <c>bad</c>, and logs each run of its hooks.
+    /// </summary>
     private const string Keeper = """
         component: keeper
         count: 2
@@ -39,9 +41,9 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
         var (name, home) = ($"keeper/{Path.GetFileName(homes[n2])}", homes[n2]);
 
         var place = n1.PathOf("backups");
-        (await n1.Cli("backup", "create")).Refused(5, "no place for backups");
+        (await n1.Cli("backup", "create")).Refused(5, "no backup repository");
 
-        // Whoever uses restic has such variables in the shell. They are not the cluster's.
+        // A restic user may have these variables in the shell. They must not affect the cluster's backups.
         await File.WriteAllTextAsync(n1.PathOf("own-key"), "my own");
         var own = new Dictionary<string, string> { ["RESTIC_PASSWORD_FILE"] = n1.PathOf("own-key"), ["RESTIC_REPOSITORY_FILE"] = n1.PathOf("own-place"), ["RESTIC_CACERT"] = "/nowhere" };
         var key = (await PryvdProgram.RunAsync(["backup", "setup", place, "--keep", "last=9", "--socket", n1.Socket, "-o", "json"], environment: own)).Ok().Json.GetProperty("key").GetString()!;
@@ -50,7 +52,8 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
 
         await KilledWhileItIsSavedAsync(n1, n2, name, home);
 
-        // Users without a home get one where fewer are, which is not the instance that the other one works with.
+        // A user without a home is placed on the instance with fewer users. This keeps the two parallel checks on separate
+        // instances.
         var other = $"keeper/{Path.GetFileName(homes[n1])}";
         (await n1.Cli("user", "add", "ben", "--to", other)).Ok();
         await Task.WhenAll(RestoredOnlyWhenItIsWellAsync(n1, other, homes[n1]), UserComesBackAsync(n1, n2, name, home));
@@ -65,7 +68,7 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
         }
     }
 
-    /// <summary>It would show when the first backup fails.</summary>
+    /// <summary>Without this check, the problem would only show when the first backup fails.</summary>
     [ResticFact(mounts: true)]
     [Trait("requirement", "S5")]
     public async Task S5_a_folder_of_a_node_that_another_one_cannot_open_is_refused_with_the_reason()
@@ -76,12 +79,14 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
         (await n2.JoinAsync(n1, await Nodes.InitAsync())).Ok();
 
         var folder = Directory.CreateDirectory(n1.PathOf("backups")).FullName;
-        var refused = (await n1.Cli("backup", "setup", $"n1:{folder}")).Refused(1, "What runs on n2 cannot be saved");
+        var refused = (await n1.Cli("backup", "setup", $"n1:{folder}")).Refused(1, "Instances on n2 cannot be backed up");
         Assert.Contains("sftp-server", refused.Error, StringComparison.Ordinal);
         Assert.Contains("is missing on node n1", refused.Error, StringComparison.Ordinal);
     }
 
-    /// <summary>The daemon of the node dies while writes are held. They go on without it, and the backup is there.</summary>
+    /// <summary>
+    /// Kills the daemon while writes are frozen. Writes must resume without the daemon, and the backup must complete.
+    /// </summary>
     private async Task KilledWhileItIsSavedAsync(Node asked, Node node, string instance, string home)
     {
         await File.WriteAllBytesAsync(Path.Combine(home, "large"), new byte[64 << 20]);
@@ -105,16 +110,16 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
         (await asked.Cli("backup", "restore", instance, "--yes")).Ok();
         Assert.False(File.Exists(Path.Combine(home, "later")));
 
-        // It was saved between the two hooks. Both the node and the job run thaw, and a hook may run more than once.
+        // The backup was taken between the freeze and thaw hooks. Both the node and the job run thaw, and a hook may run more than once.
         Assert.Equal(["frozen", "started", "thawed"], (await LinesAsync(home)).SkipWhile(line => line != "frozen").Distinct());
 
-        // A hook that hangs holds up neither writes nor anything else.
+        // A hook that hangs does not block writes or anything else.
         await File.WriteAllTextAsync(Path.Combine(home, "hang"), "");
-        (await asked.Cli("backup", "create", instance)).Refused(1, "did not end within 2 s");
+        (await asked.Cli("backup", "create", instance)).Refused(1, "did not finish within 2 s");
         Assert.Equal("thawed", (await LinesAsync(home))[^1]);
         File.Delete(Path.Combine(home, "hang"));
 
-        // The component refuses this backup, so its instance never stops.
+        // The check_restore hook rejects this backup, so the instance is never stopped.
         await File.WriteAllTextAsync(Path.Combine(home, "refuse"), "");
         (await asked.Cli("backup", "create", instance)).Ok();
         File.Delete(Path.Combine(home, "refuse"));
@@ -124,14 +129,17 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
         Assert.Equal(before, await LinesAsync(home));
     }
 
-    /// <summary>With the data of a backup, although the daemon dies while that takes the place of the other, and also after the cluster has forgotten the user.</summary>
+    /// <summary>
+    /// Restores a user from a backup, even if the daemon dies while the data is being replaced, and also after the user was
+    /// removed from the cluster.
+    /// </summary>
     private static async Task UserComesBackAsync(Node asked, Node node, string instance, string home)
     {
         var (data, hold) = (Path.Combine(home, "user-ana"), Path.Combine(home, "hold"));
         await File.WriteAllTextAsync(data, "first");
         (await asked.Cli("user", "add", "ana", "--to", instance)).Ok();
         (await asked.Cli("backup", "create", "--user", "ana")).Ok();
-        Assert.Contains("of ana is whole", (await asked.Cli("backup", "verify", "--user", "Ana")).Ok().ToString(), StringComparison.Ordinal);
+        Assert.Contains("of ana is complete", (await asked.Cli("backup", "verify", "--user", "Ana")).Ok().ToString(), StringComparison.Ordinal);
         await File.WriteAllTextAsync(data, "second");
         (await asked.Cli("backup", "restore", "--user", "ana")).Refused(2, "--yes");
         await File.WriteAllTextAsync(hold, "");
@@ -143,7 +151,7 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
         await Until.Holds("the user can write", async () => (await LinesAsync(home))[^1] == "thawedana", Patience);
         Assert.Equal("first", await File.ReadAllTextAsync(data));
 
-        // What was there before the restore is the newest backup.
+        // The newest backup now holds the data from just before the restore.
         await Until.Holds("the user can be removed", async () => (await asked.Cli("user", "remove", "ana")).ExitCode == 0, Patience);
         (await asked.Cli("backup", "restore", "--user", "ana")).Ok();
         Assert.Equal(instance, (await asked.CliJson("user", "show", "ana")).Ok().Json.GetProperty("homes")[0].GetProperty("instance").GetString());
@@ -155,7 +163,7 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
         Assert.True(File.Exists(data));
     }
 
-    /// <summary>S9: the backup is older than that.</summary>
+    /// <summary>S9: restoring a backup from before a user's removal does not bring the user's data back.</summary>
     private static async Task WhoIsDeletedStaysDeletedAsync(Node asked, string instance, string home)
     {
         var (cleo, dora) = (Path.Combine(home, "user-cleo"), Path.Combine(home, "user-dora"));
@@ -166,12 +174,12 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
         File.Delete(cleo);
         (await asked.Cli("user", "remove", "cleo")).Ok();
 
-        // Nor does somebody else of that name read the diary.
+        // A new user with the same name must not get the old data either.
         (await asked.Cli("user", "add", "cleo", "--to", instance)).Ok();
-        Assert.Contains("it has nothing of cleo", (await asked.Cli("backup", "restore", instance, "--yes")).Ok().ToString(), StringComparison.Ordinal);
+        Assert.Contains("it has no data of cleo", (await asked.Cli("backup", "restore", instance, "--yes")).Ok().ToString(), StringComparison.Ordinal);
         Assert.Equal((false, true), (File.Exists(cleo), File.Exists(dora)));
 
-        // Whoever is erased is in no backup of her own, and the report names the others.
+        // Erasing a user deletes the user's own backups, and the report lists the other backups that still hold the data.
         (await asked.Cli("backup", "create", "--user", "dora")).Ok();
         var report = (await asked.Cli("user", "erase", "dora", "--yes", "-o", "json")).Ok().Json;
         Assert.False(File.Exists(dora));
@@ -180,7 +188,9 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
         Assert.Empty((await asked.CliJson("backup", "list", "--user", "dora")).Ok().Json.GetProperty("backups").EnumerateArray());
     }
 
-    /// <summary>As docs/recovery.md says, on machines that have nothing of before but the place, the key and the recovery key.</summary>
+    /// <summary>
+    /// Follows docs/recovery.md on machines that have only the backup repository, its key and the recovery key.
+    /// </summary>
     private async Task AllIsLostAsync(string place)
     {
         var (n1, n2) = (Nodes[0], Nodes[1]);
@@ -203,7 +213,7 @@ public sealed partial class BackupTests(ITestOutputHelper output) : ClusterTest(
         await FollowAsync(n1, place, blocks[1].Value);
     }
 
-    /// <summary>Types the lines on a node, with its folders and address in place of those of the page.</summary>
+    /// <summary>Runs commands from the manual on a node, with the node's own directories and address substituted.</summary>
     private static async Task FollowAsync(Node node, string place, string lines)
     {
         foreach (var line in lines.Split('\n', StringSplitOptions.RemoveEmptyEntries))

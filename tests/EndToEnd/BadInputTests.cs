@@ -6,7 +6,7 @@ using Node = EndToEnd.Harness.Node;
 
 namespace EndToEnd;
 
-/// <summary>The last row of "how it must behave": a clear error, no state changed, nothing lost.</summary>
+/// <summary>Bad input causes a clear error, changes no state and loses nothing (the last row of "how it must behave").</summary>
 public sealed class BadInputTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string Forged = "pryvd-join-1-not-a-token";
@@ -60,7 +60,7 @@ public sealed class BadInputTests(ITestOutputHelper output) : ClusterTest(output
         (await joiner.JoinAsync(node, Forged)).Refused(1, "token");
         (await joiner.JoinAsync(node, shortLived)).Refused(1, "expired", "token create");
         (await joiner.JoinAsync(node, revoked.GetProperty("token").GetString()!)).Refused(1, "revoked", "token create");
-        (await joiner.JoinAsync(node, foreign)).Refused(5, "not of the cluster");
+        (await joiner.JoinAsync(node, foreign)).Refused(5, "does not belong to the cluster");
         (await joiner.JoinAsync(joiner, good)).Refused(3, "cannot be reached");
         Assert.Equal("new", (await joiner.StatusAsync()).State);
         Assert.Equal(before, await node.DigestAsync());
@@ -92,16 +92,18 @@ public sealed class BadInputTests(ITestOutputHelper output) : ClusterTest(output
         Assert.Equal(before, await node.DigestAsync());
         var events = await EventsAsync(node);
         node.Kill();
-        (await node.Cli("status")).Refused(1, "nobody listens", "hint: ");
+        (await node.Cli("status")).Refused(1, "nothing is listening", "hint: ");
         (await PryvdProgram.RunAsync(["status", "--socket", node.PathOf("nosuch")])).Refused(1, "there is no socket");
         await node.StartAsync();
         await Nodes.LeaderAsync();
 
-        // The start adds an event, so the digest is another one.
+        // The restart adds an event, so the digests cannot be compared.
         Assert.Empty(events.Except(await EventsAsync(node)));
     }
 
-    /// <summary>Variables and events; refused requests are remembered, so the digest is not the same.</summary>
+    /// <summary>
+    /// Returns the variables and events. The digest cannot be used, because rejected requests are recorded and change it.
+    /// </summary>
     private static async Task<(string Vars, string Events)> StateAsync(Node node) => (
         (await node.CliJson("var", "list")).Ok().Json.GetProperty("vars").GetRawText(),
         (await node.CliJson("event", "list")).Ok().Json.GetProperty("events").GetRawText());

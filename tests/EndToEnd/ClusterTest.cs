@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd;
 
-/// <summary>A test with a cluster of its own; the daemons' logs are shown when it fails.</summary>
+/// <summary>Base class of tests that have their own cluster. The daemons' logs are printed if the test fails.</summary>
 [Collection(nameof(RealDaemons))]
 public abstract class ClusterTest(ITestOutputHelper output) : IDisposable
 {
@@ -26,7 +26,10 @@ public abstract class ClusterTest(ITestOutputHelper output) : IDisposable
         }
     }
 
-    /// <summary>What the daemons stand on, a disk or a network: taken away after they have ended.</summary>
+    /// <summary>
+    /// Registers a resource that the daemons depend on, such as a disk or a network. It is disposed after the daemons have
+    /// exited.
+    /// </summary>
     protected T Own<T>(T ground)
         where T : IDisposable
     {
@@ -34,6 +37,6 @@ public abstract class ClusterTest(ITestOutputHelper output) : IDisposable
         return ground;
     }
 
-    /// <summary>A number for the people who read the run.</summary>
+    /// <summary>Writes a measured duration to the test output.</summary>
     protected void Measured(string what, TimeSpan time) => Output.WriteLine($"MEASURED {what}: {time.TotalMilliseconds:F0} ms");
 }

@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd;
 
-/// <summary>M2, M3, M4: what a node or a cluster lost comes back by itself, from the peers or from its own disk.</summary>
+/// <summary>M2, M3, M4: a node or cluster recovers lost state automatically, from its peers or from its own disk.</summary>
 public sealed class ComingBackTests(ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]

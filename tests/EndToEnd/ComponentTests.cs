@@ -72,7 +72,9 @@ public sealed class ComponentTests(ITestOutputHelper output) : ClusterTest(outpu
         Assert.Equal(before, (await node.CliJson("component", "list")).Ok().Json.GetProperty("components").GetArrayLength());
     }
 
-    /// <summary>Invariant 6: what was acknowledged before a plan or an explanation was asked for, it knows.</summary>
+    /// <summary>
+    /// Invariant 6: a plan or an explanation reflects every write that was acknowledged before it was requested.
+    /// </summary>
     [Fact]
     [Trait("requirement", "R5")]
     public async Task R5_a_plan_knows_what_was_applied_right_before_it()

@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd;
 
-/// <summary>M14: a virtual machine is cloned, or its backup is started. One identity lives once.</summary>
+/// <summary>M14: a virtual machine is cloned, or started from a backup. Only one machine may run with a given identity.</summary>
 public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string Writer = """
@@ -39,7 +39,7 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         await CopyAsync(n3, backup);
         var former = (await n1.StatusAsync()).Members.Single(member => member.Name == "n3").Member_;
 
-        // A clone beside the machine that it was made from.
+        // Start a clone while the original machine is running.
         var rows = Rows(clone);
         await clone.StartAsync();
         var refused = await clone.StatusAsync();
@@ -49,13 +49,14 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         await GoesOnAsync(n3);
         Assert.Equal(rows, Rows(clone));
 
-        // As its status says, it becomes a node of its own.
+        // Follow the advice in the clone's status to turn it into a separate node.
         (await clone.Cli("leave", "--force", "--yes")).Ok();
         (await clone.JoinAsync(n1, await TestCluster.TokenAsync(n1))).Ok();
         await Nodes.VotersAsync(3);
         await GoesOnAsync(n3);
 
-        // A backup that is started while the machine hangs takes its place. It lacks what that one has acknowledged.
+        // A backup that starts while the original hangs replaces the original. It lacks writes that the original has
+        // acknowledged.
         (await n1.Cli("var", "set", "meanwhile=1")).Ok();
         n3.Pause();
         await backup.StartAsync();
@@ -64,7 +65,7 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         Assert.Equal("1", (await backup.Cli("var", "get", "meanwhile")).Ok().Out.Trim());
         await GoesOnAsync(backup);
 
-        // Now the first one is the second.
+        // When the original resumes, it is the duplicate.
         n3.Resume();
         await Until.Holds("n3 gives way", async () => await n3.TryStatusAsync() is { State: "stopped" } status && status.Problem.Contains($"{backup.Listen}", StringComparison.Ordinal));
         var (rowsThere, since) = (Rows(n3), Stopwatch.GetTimestamp());
@@ -89,7 +90,10 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         Assert.Equal("n1", (await moved.StatusAsync()).Node);
     }
 
-    /// <summary>The machine of a primary loses its power and comes back at once, with its disk as it was long before. A follower has all that was written since.</summary>
+    /// <summary>
+    /// The primary's machine loses power and restarts at once with a much older disk. A follower has everything that was written
+    /// since.
+    /// </summary>
     [Fact]
     [Trait("requirement", "M14")]
     [Trait("requirement", "H3")]
@@ -115,7 +119,10 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         await Until.Holds("both have what was written before, and more", () => Task.FromResult(Rows(heir, "store") > written && Rows(old, "store") > written));
     }
 
-    /// <summary>The standby is newer than the disk. While the component is stopped, only the node knows that, and a move would make the older data the home.</summary>
+    /// <summary>
+    /// The standby is newer than the disk. While the component is stopped, only the node knows this, and a move would make the
+    /// older data the home.
+    /// </summary>
     [LabFact("rsync")]
     [Trait("requirement", "M14")]
     [Trait("requirement", "S8")]
@@ -235,7 +242,7 @@ public sealed class CopiedMachineTests(ITestOutputHelper output) : ClusterTest(o
         await Until.Holds($"db writes on {node.Name}", () => Task.FromResult(Rows(node) > rows));
     }
 
-    /// <summary>The disk as it is at this moment; what runs is no part of it.</summary>
+    /// <summary>Copies the node's disk as it is now, without the guard's runtime files.</summary>
     private static async Task CopyAsync(Node from, Node to)
     {
         using var copy = Process.Start("/bin/sh", ["-c", "mkdir -p \"$2\" && tar -C \"$1\" --exclude=./guard -cf - . 2>/dev/null | tar -C \"$2\" -xf -", "sh", from.DataDir, to.DataDir]);

@@ -6,7 +6,10 @@ using EndToEnd.Harness;
 
 namespace EndToEnd;
 
-/// <summary>M1: a whole cluster for trying things out leaves nothing running, however it is ended. In a network of its own, because its ports are fixed.</summary>
+/// <summary>
+/// M1: 'pryvd dev' leaves nothing running, however it exits. The tests use their own network namespace, because its ports are
+/// fixed.
+/// </summary>
 [Collection(nameof(RealDaemons))]
 public sealed class DevTests : IDisposable
 {
@@ -66,7 +69,7 @@ public sealed class DevTests : IDisposable
         }
 
         using var again = await StartAsync();
-        await SaysAsync("core is there already and stays as it is");
+        await SaysAsync("core already exists and is left unchanged");
         Signals.Send(again, Signals.Terminate);
         await again.WaitForExitAsync();
         await Until.Holds("no daemon is left", () => Task.FromResult(!Daemons().Any()));
@@ -96,10 +99,13 @@ public sealed class DevTests : IDisposable
         return dev;
     }
 
-    /// <summary>The shell beside each daemon has the same arguments.</summary>
+    /// <summary>Excludes each daemon's companion shell, which has the same arguments.</summary>
     private static bool IsRun(int id) => LineOf($"/proc/{id}") is var line && !line.StartsWith("sh\0", StringComparison.Ordinal) && line.Contains("\0run\0--config\0", StringComparison.Ordinal);
 
-    /// <summary>Whoever was started with a folder of this test; dev itself names only the one above.</summary>
+    /// <summary>
+    /// Returns the processes that were started with this test's node directory. 'pryvd dev' itself only names the parent
+    /// directory.
+    /// </summary>
     private IEnumerable<int> Daemons()
     {
         foreach (var folder in Directory.GetDirectories("/proc"))
@@ -119,7 +125,7 @@ public sealed class DevTests : IDisposable
         }
         catch (IOException)
         {
-            // It has ended meanwhile.
+            // The process has exited.
             return "";
         }
     }

@@ -3,7 +3,9 @@ using Xunit.Abstractions;
 
 namespace EndToEnd;
 
-/// <summary>O1, M10: machines are found, come in with a token alone, and stay when their source is gone.</summary>
+/// <summary>
+/// O1, M10: machines are discovered, can only join with a token, and stay in the cluster when their discovery source disappears.
+/// </summary>
 public sealed class DiscoveryTests(ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]

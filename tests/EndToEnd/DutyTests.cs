@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd;
 
-/// <summary>M12: a node takes any mix of duties, from its own settings and from anywhere.</summary>
+/// <summary>M12: a node can have any mix of duties, set in its own configuration or from any other node.</summary>
 public sealed class DutyTests(ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]

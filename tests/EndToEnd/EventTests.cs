@@ -57,7 +57,7 @@ public sealed class EventTests(ITestOutputHelper output) : ClusterTest(output)
         await SeesAllAsync(reading, expected);
     }
 
-    /// <summary>More may come meanwhile: that a node is back, for example.</summary>
+    /// <summary>Ignores events that arrive after the expected ones, such as a node becoming ready again.</summary>
     private static async Task SeesAllAsync(CliWatch watch, IReadOnlyList<string> expected)
     {
         try
@@ -73,7 +73,7 @@ public sealed class EventTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal(expected, watch.Positions.Take(expected.Count));
     }
 
-    /// <summary>The positions of all events after one, page by page.</summary>
+    /// <summary>Returns the positions of all events after the given position, reading page by page.</summary>
     private static async Task<IReadOnlyList<string>> EventsAsync(Node node, string since)
     {
         var all = new List<string>();

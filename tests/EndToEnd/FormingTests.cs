@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd;
 
-/// <summary>M1, M9: init and join, and nothing else, make a cluster that is safe at every size on its way.</summary>
+/// <summary>M1, M9: init and join are enough to form a cluster, and the cluster is safe at every intermediate size.</summary>
 public sealed class FormingTests(ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]
@@ -17,7 +17,7 @@ public sealed class FormingTests(ITestOutputHelper output) : ClusterTest(output)
         (await Nodes[1].JoinAsync(Nodes[0], token)).Refused(3, "No peer admitted this node");
 
         var joining = Nodes[1].JoinAsync(Nodes[0], token, "--timeout", "40s");
-        await Until.Holds("the peer is asked again", () => Task.FromResult(Nodes[1].Log.Read().Any(line => line.Contains("asked again", StringComparison.Ordinal))));
+        await Until.Holds("the join is retried", () => Task.FromResult(Nodes[1].Log.Read().Any(line => line.Contains(" Retrying", StringComparison.Ordinal))));
         await Nodes[0].StartAsync();
 
         (await joining).Ok();
@@ -47,8 +47,8 @@ public sealed class FormingTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.True(three.GetProperty("term").GetInt64() > 0);
         Assert.True(three.GetProperty("applied_index").GetInt64() <= three.GetProperty("commit_index").GetInt64());
 
-        // How slow this machine's disk is says nothing about the cluster.
-        Assert.DoesNotContain(three.GetProperty("notices").EnumerateArray(), n => !n.GetString()!.StartsWith("Round trips", StringComparison.Ordinal));
+        // Ignore the warning about a slow disk, which depends on the test machine.
+        Assert.DoesNotContain(three.GetProperty("notices").EnumerateArray(), n => !n.GetString()!.StartsWith("Network round trips", StringComparison.Ordinal));
         Assert.Equal(["n1", "n2", "n3"], Members(three).Select(m => m.GetProperty("name").GetString()));
         Assert.Single(Members(three), m => m.GetProperty("leader").GetBoolean());
         Assert.All(Members(three), m => Assert.Equal("ready", m.GetProperty("state").GetString()));

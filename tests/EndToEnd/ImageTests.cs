@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd;
 
-/// <summary>M1: a machine made from an image, whose configuration names peers and a token file, joins by itself.</summary>
+/// <summary>M1: a machine created from an image joins automatically if its configuration names peers and a token file.</summary>
 public sealed class ImageTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -44,7 +44,7 @@ public sealed class ImageTests(ITestOutputHelper output) : ClusterTest(output)
         File.SetUnixFileMode(node.PathOf("token"), OwnerOnly);
         string[] image = ["--peer", Peer(nobody), "--token-file", node.PathOf("token")];
         await node.StartAsync(image);
-        await Says(node, "not join by itself");
+        await Says(node, "Automatic join has not succeeded");
         Assert.Equal(0, await node.TerminateAsync());
 
         await node.StartAsync(image);

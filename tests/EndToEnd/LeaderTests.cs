@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd;
 
-/// <summary>M2, M7, M9: the leader goes, in every way that a leader can go, while clients write.</summary>
+/// <summary>M2, M7, M9: the leader is killed, terminated or frozen while clients write.</summary>
 public sealed class LeaderTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int Clients = 64;
@@ -61,7 +61,8 @@ public sealed class LeaderTests(ITestOutputHelper output) : ClusterTest(output)
         var pause = writers.LongestPauseSince(asked);
         Measured("longest time without an acknowledged write after it", pause);
 
-        // One term further: nobody had to find out that the leader was silent. The bound leaves room for a busy machine.
+        // The term advances by exactly one, because the handover needs no election timeout. The time limit allows for a busy
+        // machine.
         Assert.True(pause < TimeSpan.FromSeconds(2), $"no write was acknowledged for {pause.TotalMilliseconds:F0} ms");
         Assert.Equal(term + 1, next);
 

@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd;
 
-/// <summary>M8, M9, G6: nodes that go, by their own will, by the cluster's, and what is left of them.</summary>
+/// <summary>M8, M9, G6: nodes that leave or are removed from the cluster, and the data that they keep.</summary>
 public sealed class LeavingTests(ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]
@@ -22,7 +22,8 @@ public sealed class LeavingTests(ITestOutputHelper output) : ClusterTest(output)
         await Until.Holds("its status opens with that", async () =>
             (await gone.Cli("status")).Ok().Out is var page && page.StartsWith("REFUSED", StringComparison.Ordinal) && !page.Contains("raft recover", StringComparison.Ordinal));
 
-        // Whether it still follows the leader that refuses it or none: it is told why, and not to look for a leader.
+        // The error must say that the node was removed, not that there is no leader, whether or not the node still follows a
+        // leader.
         var write = await gone.Cli("var", "set", "x=1", "--timeout", "10s");
         Assert.Equal(1, write.ExitCode);
         Assert.Contains("removed", write.Error, StringComparison.Ordinal);
@@ -78,7 +79,7 @@ public sealed class LeavingTests(ITestOutputHelper output) : ClusterTest(output)
         await OneVoterOneLearnerAsync([.. Nodes.Others(follower)]);
     }
 
-    /// <summary>Nobody stays behind who is called ready and is no member.</summary>
+    /// <summary>No node may remain listed as ready when it is no longer a member.</summary>
     [Fact]
     [Trait("requirement", "M8")]
     public async Task M8_a_living_node_whose_member_is_removed_leaves_with_it_and_says_so()

@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd;
 
-/// <summary>M11: the quorum is lost for good.</summary>
+/// <summary>M11: the quorum is lost permanently.</summary>
 public sealed class LostQuorumTests(ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]
@@ -50,7 +50,7 @@ public sealed class LostQuorumTests(ITestOutputHelper output) : ClusterTest(outp
         await Until.Holds("epoch 2 has begun", async () => await survivor.StatusAsync() is { Quorum: true, Epoch: 2 });
         (await survivor.Cli("var", "set", "after=recovery")).Ok();
 
-        // The old two cannot know of it, for nobody tells them.
+        // With the survivor down, the two old members cannot learn of the recovery.
         survivor.Kill();
         await Task.WhenAll(lost.Select(n => n.StartAsync()));
         await Until.Holds("the old majority leads", async () => await lost[0].StatusAsync() is { Quorum: true });
@@ -72,7 +72,7 @@ public sealed class LostQuorumTests(ITestOutputHelper output) : ClusterTest(outp
         var key = await KeptKeyAsync();
         var (survivor, lost) = await LoseTwoAsync(isFormed: true);
 
-        // As on a node that never was to vote.
+        // Simulate a node that was never a voter and so has no cluster keys.
         Directory.Delete(Path.Combine(survivor.DataDir, "identity", "custody"), recursive: true);
         (await survivor.Cli("raft", "recover", "--yes")).Refused(5, "--recovery-key");
         Assert.Equal(1, (await survivor.StatusAsync()).Epoch);
@@ -85,7 +85,7 @@ public sealed class LostQuorumTests(ITestOutputHelper output) : ClusterTest(outp
         Assert.Equal("1", (await lost[0].Cli("var", "get", "before")).Ok().Out.Trim());
     }
 
-    /// <summary>Forms the cluster; a copy of what its first node was given to put away.</summary>
+    /// <summary>Forms the cluster and returns the path of a copy of its recovery key.</summary>
     private async Task<string> KeptKeyAsync()
     {
         await Nodes.FormThreeAsync();
@@ -134,7 +134,7 @@ public sealed class LostQuorumTests(ITestOutputHelper output) : ClusterTest(outp
         (await old.Cli("var", "set", "x=1", "--timeout", "2s")).Refused(5, "rejoin");
     }
 
-    /// <summary>Just what the problem says: stop, move log and state away, keep the identity, start.</summary>
+    /// <summary>Follows the advice in the node's status: stop, move the log and state away, keep the identity, start.</summary>
     private static async Task FollowAdviceAsync(Node old)
     {
         Assert.Equal(0, await old.TerminateAsync());

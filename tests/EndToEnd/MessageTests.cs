@@ -6,7 +6,10 @@ using Xunit.Abstractions;
 
 namespace EndToEnd;
 
-/// <summary>V7: three daemons tell a web server what is wrong while their leaders are killed. Nothing is told before it has lasted for a minute, so this takes some.</summary>
+/// <summary>
+/// V7: three daemons send alerts to a web server while their leaders are killed. An alert is sent only after it has lasted a
+/// minute, so this test takes several minutes.
+/// </summary>
 public sealed class MessageTests : ClusterTest
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
@@ -15,7 +18,7 @@ public sealed class MessageTests : ClusterTest
     private readonly ConcurrentQueue<string> _messages = new();
     private readonly string _address;
 
-    /// <summary>Of the web server.</summary>
+    /// <summary>The HTTP status that the web server returns.</summary>
     private volatile int _status = 200;
 
     public MessageTests(ITestOutputHelper output)
@@ -38,22 +41,22 @@ public sealed class MessageTests : ClusterTest
         await Nodes.FormThreeAsync();
         (await Nodes[0].Cli("var", "set", $$"""pryvd.notify.ops={"http": "{{_address}}", "kinds": ["machine"]}""")).Ok();
 
-        // Before anybody was told.
+        // Kill the leader before the first notification is sent.
         await BreakAsync("one");
         await KillLeaderAsync();
-        await Until.Holds("one is told", () => Task.FromResult(Times("one") == 1), Patience);
+        await Until.Holds("the first alert is delivered", () => Task.FromResult(Times("one") == 1), Patience);
 
-        // After that; and the next thing meets a receiver that is away.
+        // Kill the leader after the notification. The next alert finds the receiver unavailable.
         await Until.Holds("it is known that one was told", async () => (await Nodes[0].CliJson("notify", "list")).Ok().Out.Contains("\"last_message\": \"", StringComparison.Ordinal));
         _status = 503;
         await KillLeaderAsync();
         await BreakAsync("two");
-        await Until.Holds("status says that it cannot be told", async () => (await Nodes[1].StatusAsync()).Notices.Any(notice => notice.StartsWith("Messages to ops are not delivered", StringComparison.Ordinal)), Patience);
+        await Until.Holds("status reports that notifications fail", async () => (await Nodes[1].StatusAsync()).Notices.Any(notice => notice.StartsWith("Notifications to ops are failing", StringComparison.Ordinal)), Patience);
         await KillLeaderAsync();
         var refused = Times("two");
         _status = 200;
-        await Until.Holds("two is told", () => Task.FromResult(Times("two") > refused), Patience);
-        await Until.Holds("status is calm", async () => !(await Nodes[1].StatusAsync()).Notices.Any(notice => notice.StartsWith("Messages to ops", StringComparison.Ordinal)), Patience);
+        await Until.Holds("the second alert is delivered", () => Task.FromResult(Times("two") > refused), Patience);
+        await Until.Holds("status no longer reports failing notifications", async () => !(await Nodes[1].StatusAsync()).Notices.Any(notice => notice.StartsWith("Notifications to ops", StringComparison.Ordinal)), Patience);
 
         Assert.Equal((1, refused + 1), (Times("one"), Times("two")));
     }
@@ -67,8 +70,8 @@ public sealed class MessageTests : ClusterTest
         var told = node.PathOf("told");
         (await node.Cli("var", "set", $$"""pryvd.notify.program={"command": ["/bin/sh", "-c", "printf %s \"$1\" >{{told}}; echo noted", "sh"]}""")).Ok();
 
-        Assert.Contains("/bin/sh ended with exit code 0: noted", (await node.Cli("notify", "test", "program")).Ok().Out, StringComparison.Ordinal);
-        Assert.StartsWith("This is a test of the messages of the cluster ", await File.ReadAllTextAsync(told), StringComparison.Ordinal);
+        Assert.Contains("/bin/sh exited with code 0: noted", (await node.Cli("notify", "test", "program")).Ok().Out, StringComparison.Ordinal);
+        Assert.StartsWith("This is a test notification from the cluster ", await File.ReadAllTextAsync(told), StringComparison.Ordinal);
     }
 
     private int Times(string name) => _messages.Count(message => message.Contains($"Source {name} of machines", StringComparison.Ordinal));

@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd;
 
-/// <summary>M13: a daemon of this build meets what a newer one wrote.</summary>
+/// <summary>M13: a daemon of this build finds a command that a newer version wrote.</summary>
 public sealed class NewerVersionTests(ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]
@@ -44,7 +44,9 @@ public sealed class NewerVersionTests(ITestOutputHelper output) : ClusterTest(ou
         }
     }
 
-    /// <summary>As if the leader of a newer version had replicated one more command, had told all that it is committed, and all had crashed before they applied it.</summary>
+    /// <summary>
+    /// Simulates a newer leader that replicated and committed one more command, after which all nodes crashed before applying it.
+    /// </summary>
     private static void AppendFromTheFuture(Node node)
     {
         using var log = DurableLog.Open(new LibcDisk(Path.Combine(node.DataDir, "log")), LogOptions.Default);
@@ -53,7 +55,7 @@ public sealed class NewerVersionTests(ITestOutputHelper output) : ClusterTest(ou
         log.Flush();
     }
 
-    /// <summary>Null where it is not known.</summary>
+    /// <summary>Returns null if the age is unknown.</summary>
     private static long? AgeOf(System.Text.Json.JsonElement read) =>
         read.GetProperty("info").GetProperty("age_ms") is { ValueKind: System.Text.Json.JsonValueKind.Number } age ? age.GetInt64() : null;
 }

@@ -29,7 +29,7 @@ public sealed class ObserverTests(ITestOutputHelper output) : ClusterTest(output
         Assert.Equal("\"away\"", (await observer.CliJson("var", "get", "while")).Ok().Json.GetProperty("value").GetRawText());
     }
 
-    /// <summary>Needs about 4 GB, so it is asked for by name: make observers.</summary>
+    /// <summary>Needs about 4 GB of memory, so it runs only with 'make observers'.</summary>
     [Fact]
     [Trait("Category", "Observers30")]
     public async Task Thirty_daemons_hold_one_state_and_the_leader_serves_few()

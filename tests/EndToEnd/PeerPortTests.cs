@@ -14,7 +14,7 @@ using Node = EndToEnd.Harness.Node;
 
 namespace EndToEnd;
 
-/// <summary>G6: who is no member gets nothing at the peer port, and disturbs nothing.</summary>
+/// <summary>G6: a caller that is not a member gets nothing from the peer port and cannot disturb the cluster.</summary>
 public sealed class PeerPortTests(ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]
@@ -112,7 +112,7 @@ public sealed class PeerPortTests(ITestOutputHelper output) : ClusterTest(output
         throw new RpcException(new Status((StatusCode)answer.Status, answer.Message));
     }
 
-    /// <summary>Opens a link, says something, and is told what the node answers.</summary>
+    /// <summary>Opens a link, sends one message and returns the node's response.</summary>
     private static async Task<byte[]> AnswerAsync(Node node, X509Certificate2? certificate, SslApplicationProtocol protocol, IMessage said)
     {
         using var client = new TcpClient();

@@ -1,5 +1,5 @@
 namespace EndToEnd;
 
-/// <summary>Clusters of real processes share two cores: one test after the other.</summary>
+/// <summary>Runs the tests sequentially, because their clusters of real processes share two cores.</summary>
 [CollectionDefinition(nameof(RealDaemons), DisableParallelization = true)]
 public sealed class RealDaemons;

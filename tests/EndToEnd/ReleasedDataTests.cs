@@ -7,8 +7,8 @@ using Xunit.Abstractions;
 namespace EndToEnd;
 
 /// <summary>
-/// Requirement M13: what a released version left on disk opens whole. Each archive in released/ has three nodes, one of them killed, what their
-/// command line said of variables and events, and a snapshot with its key.
+/// M13: data that a released version wrote opens intact. Each archive in released/ contains three nodes (one of them was killed),
+/// the CLI's listing of their variables and events, and a snapshot with its key.
 /// </summary>
 public sealed class ReleasedDataTests(ITestOutputHelper output) : ClusterTest(output)
 {
@@ -62,7 +62,10 @@ public sealed class ReleasedDataTests(ITestOutputHelper output) : ClusterTest(ou
 
     private static bool IsHealthy(JsonElement instance) => instance.GetProperty("state").GetString() == "healthy";
 
-    /// <summary>The component keeper writes a line into its home each time it starts.</summary>
+    /// <summary>
+    /// Returns the start count of each instance of the component "keeper", which appends a line to a file in its home at every
+    /// start.
+    /// </summary>
     private IEnumerable<int> Starts() => Nodes.Nodes
         .Select(node => Path.Combine(node.DataDir, "homes", "keeper"))
         .Where(Directory.Exists)

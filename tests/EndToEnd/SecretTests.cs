@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd;
 
-/// <summary>M4, G6: a secret is remembered for good and shown to nobody who did not ask for it.</summary>
+/// <summary>M4, G6: a secret is stored durably and is shown only on explicit request.</summary>
 public sealed class SecretTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string Secret = "correct-horse-battery-staple-7f3a";

@@ -6,10 +6,10 @@ using Node = EndToEnd.Harness.Node;
 
 namespace EndToEnd;
 
-/// <summary>S5, M2: snapshots, kept by a person and sent to a node that is far behind.</summary>
+/// <summary>S5, M2: snapshots that an operator saves, and snapshots that are sent to a node that is far behind.</summary>
 public sealed class SnapshotTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    /// <summary>More than lie between two checkpoints: only then is the log cut.</summary>
+    /// <summary>More writes than fit between two checkpoints, so that the log is truncated.</summary>
     private const int Writes = 70_000;
     private const int AtOnce = 256;
 

@@ -5,7 +5,9 @@ using Xunit.Abstractions;
 
 namespace EndToEnd;
 
-/// <summary>What an operator does in a first week, with three real daemons. <c>make test</c> runs this, and CI all other stories.</summary>
+/// <summary>
+/// Typical first-week operations on three real daemons. <c>make test</c> runs these tests; the other end-to-end tests run in CI.
+/// </summary>
 public sealed class StoryTests(ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]

@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd;
 
-/// <summary>M9: a witness makes a pair safe.</summary>
+/// <summary>M9: a witness lets a two-node cluster survive the loss of one node.</summary>
 public sealed class WitnessTests(ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]

@@ -4,7 +4,7 @@ using Pryv.Consensus.Wire;
 
 namespace Simulation;
 
-/// <summary>All machines of a run and what lies between them.</summary>
+/// <summary>All machines of a simulation run and the network between them.</summary>
 public sealed class Cluster
 {
     private readonly List<Machine> _machines = [];
@@ -46,7 +46,7 @@ public sealed class Cluster
 
     public void Say(Machine machine, string what) => Trace.Add(machine.Name, what);
 
-    /// <summary>The first members know each other from the start; spare machines have an empty disk.</summary>
+    /// <summary>Starts the initial members with a shared configuration. Spare machines have an empty disk.</summary>
     public void Begin()
     {
         Checks.Voters.MayBeTwo = Options.Voters == 2;
@@ -61,7 +61,7 @@ public sealed class Cluster
         first.ForEach(m => m.Start());
     }
 
-    /// <summary>What is left of another cluster begins a new epoch; all machines but the first are spare.</summary>
+    /// <summary>Starts a new epoch from the survivor of another cluster. All machines except the first are spare.</summary>
     public void BeginFrom(Machine survivor)
     {
         Checks.Voters.MayBeTwo = true;
@@ -74,17 +74,19 @@ public sealed class Cluster
         _machines[0].Start();
     }
 
-    /// <summary>The leader of the highest term that is up; there may be others that do not know yet.</summary>
+    /// <summary>Returns the running leader with the highest term. Stale leaders of earlier terms may also exist.</summary>
     public Machine? Leader() => _machines
         .Where(m => m.IsUp && m.Process!.Core.Role == RaftRole.Leader)
         .MaxBy(m => m.Process!.Core.Term);
 
-    /// <summary>One that believes to lead while another does in a later term; null when there is none.</summary>
+    /// <summary>
+    /// Returns a machine that still believes it leads although a later term has a leader, or null if there is none.
+    /// </summary>
     public Machine? FormerLeader() => Leader() is { } leader
         ? _machines.FirstOrDefault(m => m.IsUp && m.Process!.Core.Role == RaftRole.Leader && m.Process.Core.Term < leader.Process!.Core.Term)
         : null;
 
-    /// <summary>The configuration when all agree on it and nobody is away; null otherwise.</summary>
+    /// <summary>Returns the configuration if all its members are up and agree on it, and null otherwise.</summary>
     public Configuration? Settled()
     {
         if (Leader()?.Process is not { } leader || leader.Core.Configuration.IsJoint || leader.Core.ConfigurationIndex > leader.Core.Commit)
@@ -98,17 +100,17 @@ public sealed class Cluster
             : null;
     }
 
-    /// <summary>Some come back before anybody has noticed that they were away.</summary>
+    /// <summary>Restarts a machine after a random delay, sometimes so short that the others do not notice the outage.</summary>
     public void StartLater(Machine machine)
     {
         var ticks = Random.Next(3) == 0 ? 1 : 6 * Options.Replica.Raft.ElectionTicks;
         Heart.After(Random.Next((int)(ticks * SimOptions.Tick)), machine.Start);
     }
 
-    /// <summary>Nothing fails any more but by itself.</summary>
+    /// <summary>Whether fault injection has stopped.</summary>
     public bool IsHealed { get; private set; }
 
-    /// <summary>No more faults of network, power and disk.</summary>
+    /// <summary>Stops all network, power and disk faults.</summary>
     public void Heal()
     {
         Trace.Add("all", "heals");
@@ -130,9 +132,16 @@ public sealed class Cluster
 
     private Member FirstMember(Machine machine)
     {
-        var role = machine.Number > Options.Voters ? MemberRole.Learner
-            : Options.HasWitness && machine.Number == Options.Voters ? MemberRole.Witness
-            : MemberRole.Voter;
+        var role = MemberRole.Voter;
+        if (machine.Number > Options.Voters)
+        {
+            role = MemberRole.Learner;
+        }
+        else if (Options.HasWitness && machine.Number == Options.Voters)
+        {
+            role = MemberRole.Witness;
+        }
+
         var wanted = role == MemberRole.Witness ? WantedRole.Witness : WantedRole.Auto;
         return new Member(machine.NextMember, machine.Name, $"{machine.Name}:7411", role, wanted);
     }

@@ -5,7 +5,7 @@ using Pryv.Consensus.Wire;
 
 namespace Simulation;
 
-/// <summary>One line for one thing.</summary>
+/// <summary>Formats Raft objects as single lines for traces and scenario output.</summary>
 public static class Describe
 {
     public static string Of(Message message) => $"{message.From}→{message.To} t{message.Term} " + message switch
@@ -27,7 +27,10 @@ public static class Describe
         _ => message.GetType().Name,
     };
 
-    /// <summary>Voters plain, learners in brackets, witnesses with a w; the voters before a change behind a bar.</summary>
+    /// <summary>
+    /// Shows voters plain, learners in parentheses and witnesses with a "w". In a joint configuration, the outgoing voters follow
+    /// a bar.
+    /// </summary>
     public static string Of(Configuration configuration) =>
         $"{{{string.Join(" ", configuration.Members.Values.Select(Of))}{(configuration.IsJoint ? " | " + string.Join(" ", configuration.Outgoing.Keys) : "")}}}";
 

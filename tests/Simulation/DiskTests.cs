@@ -1,11 +1,14 @@
 namespace Simulation;
 
-/// <summary>What single disks do to a cluster that has no other trouble.</summary>
+/// <summary>The effect of a single faulty disk on an otherwise healthy cluster.</summary>
 public sealed class DiskTests
 {
     private const ulong Seeds = 30;
 
-    /// <summary>Invariant 2: the disk neither fails nor returns, and all messages come through, so that nobody else would ever campaign.</summary>
+    /// <summary>
+    /// Invariant 2: the flush neither fails nor returns, and all messages are delivered, so no follower would start an election
+    /// by itself.
+    /// </summary>
     [Fact]
     public void A_leader_whose_disk_hangs_costs_a_few_election_timeouts()
     {
@@ -23,7 +26,7 @@ public sealed class DiskTests
         }
     }
 
-    /// <summary>A cluster of three that has a leader.</summary>
+    /// <summary>Returns a cluster of three with an established leader.</summary>
     private static Cluster Healthy(ulong seed)
     {
         var drawn = SimOptions.FromSeed(seed);

@@ -1,6 +1,9 @@
 namespace Simulation;
 
-/// <summary>Logical time: what is due is done in the order of (time, number), so that a seed gives one course of things and no other.</summary>
+/// <summary>
+/// A discrete-event scheduler with logical time. Actions run in order of (time, sequence number), so a seed always produces the
+/// same run.
+/// </summary>
 public sealed class Heart
 {
     private readonly PriorityQueue<Action, (long Time, long Number)> _due = new();
@@ -10,7 +13,7 @@ public sealed class Heart
 
     public void After(long delay, Action action) => _due.Enqueue(action, (Now + delay, _number++));
 
-    /// <summary>Does the next thing that is due; false when there is none.</summary>
+    /// <summary>Runs the next scheduled action. Returns false if there is none.</summary>
     public bool Beat()
     {
         if (!_due.TryDequeue(out var action, out var at))

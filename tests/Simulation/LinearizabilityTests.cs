@@ -1,6 +1,6 @@
 namespace Simulation;
 
-/// <summary>The checker catches what it is there for, and nothing else. Invariant 6.</summary>
+/// <summary>Invariant 6: the linearizability checker finds real violations and has no false positives.</summary>
 public sealed class LinearizabilityTests
 {
     [Fact]
@@ -40,7 +40,7 @@ public sealed class LinearizabilityTests
         Assert.False(Linearizability.Holds([Open(1, 1), Read(1, 2, 3), Read(0, 4, 5)]));
     }
 
-    /// <summary>Against all orders of all operations, on thousands of small histories.</summary>
+    /// <summary>Compares the checker with a brute-force search over all orders, on thousands of small histories.</summary>
     [Fact]
     public void The_checker_agrees_with_one_that_tries_every_order()
     {

@@ -4,12 +4,12 @@ using Pryv.Consensus.Membership;
 
 namespace Simulation;
 
-/// <summary>M11: a majority is lost for good in the middle of chaos, and one survivor goes on in a new epoch.</summary>
+/// <summary>M11: a majority is permanently lost during fault injection, and one survivor continues in a new epoch.</summary>
 public sealed class RecoveryTests
 {
     private const ulong Seeds = 80;
 
-    /// <summary>A register that nobody wrote before.</summary>
+    /// <summary>A register that no earlier client has written.</summary>
     private const int Untouched = 1000;
 
     [Fact]
@@ -31,7 +31,7 @@ public sealed class RecoveryTests
         Assert.True(recovered > (int)Seeds / 2, $"only {recovered} of {Seeds} runs had a survivor with a state");
     }
 
-    /// <summary>False when nobody had a state yet.</summary>
+    /// <summary>Returns false if no machine had applied anything yet.</summary>
     private static bool Recover(ulong seed)
     {
         var options = OptionsOf(seed);
@@ -57,7 +57,7 @@ public sealed class RecoveryTests
             Within(cluster, $"{spare.Name} is a member", () => !cluster.Operator.IsBusy);
         }
 
-        // The state remembers the clients of before, and what they wrote.
+        // Skips the client ids used before the recovery, because the state still remembers their requests.
         for (var used = old.NextName(); cluster.NextName() < used;)
         {
         }
@@ -71,7 +71,7 @@ public sealed class RecoveryTests
         return true;
     }
 
-    /// <summary>The log is never cut, so that the checks of the new epoch see all of it.</summary>
+    /// <summary>Disables log compaction, so that the checks in the new epoch see the entire log.</summary>
     private static SimOptions OptionsOf(ulong seed)
     {
         var drawn = SimOptions.FromSeed(seed);
@@ -110,7 +110,10 @@ public sealed class RecoveryTests
     private static void Work(Cluster cluster, Client client) =>
         client.Write(cluster.Random.Next(cluster.Options.Keys), () => cluster.Heart.After(SimOptions.Tick, () => Work(cluster, client)));
 
-    /// <summary>What the survivor itself knows to be committed; what only the others knew is lost, as an operator is told.</summary>
+    /// <summary>
+    /// Returns the entries that the survivor itself knows are committed. Entries known only to the others may be lost, as the
+    /// operator is warned.
+    /// </summary>
     private static List<(LogIndex Index, Term Term)> Committed(Machine survivor, SimOptions options)
     {
         using var log = DurableLog.Open(survivor.Disk, options.Log);

@@ -5,29 +5,31 @@ using Pryv.Consensus.Replication;
 
 namespace Simulation;
 
-/// <summary>Everything that a run does at random is decided here or drawn from the seed later; times are in thousandths of a tick.</summary>
+/// <summary>
+/// The parameters of a run. Every random choice is made here or derived from the seed later. Times are in thousandths of a tick.
+/// </summary>
 public sealed record SimOptions
 {
     public const long Tick = 1000;
 
     public required ulong Seed { get; init; }
 
-    /// <summary>Machines that there are; those past the first <see cref="Members"/> are spare.</summary>
+    /// <summary>Total number of machines. Those after the first <see cref="Members"/> are spare.</summary>
     public required int Machines { get; init; }
 
-    /// <summary>Members that the cluster starts with; the first <see cref="Voters"/> of them vote.</summary>
+    /// <summary>Number of initial members. The first <see cref="Voters"/> of them vote.</summary>
     public required int Members { get; init; }
 
     public required int Voters { get; init; }
 
-    /// <summary>Whether the last of the first voters is a witness.</summary>
+    /// <summary>Whether the last initial voter is a witness.</summary>
     public required bool HasWitness { get; init; }
 
     public required int Clients { get; init; }
 
     public required int Keys { get; init; }
 
-    /// <summary>Commands carry up to this many bytes more than they need.</summary>
+    /// <summary>Maximum number of padding bytes added to a command.</summary>
     public required int PaddingBytes { get; init; }
 
     public required long ChaosTicks { get; init; }
@@ -42,7 +44,7 @@ public sealed record SimOptions
 
     public required LogOptions Log { get; init; }
 
-    /// <summary>After healing the cluster must be whole again within this time.</summary>
+    /// <summary>After healing, the cluster must converge within this time.</summary>
     public long ConvergenceTicks => 200L * Replica.Raft.ElectionTicks;
 
     public static SimOptions FromSeed(ulong seed)

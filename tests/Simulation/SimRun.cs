@@ -1,6 +1,8 @@
 namespace Simulation;
 
-/// <summary>One run from one seed: chaos and safety first, then a healed cluster and the demand that it is whole again.</summary>
+/// <summary>
+/// One run from one seed. Safety is checked during fault injection; then the faults stop and the cluster must converge.
+/// </summary>
 public sealed class SimRun
 {
     private readonly Cluster _cluster;
@@ -18,7 +20,7 @@ public sealed class SimRun
 
     private SimOptions Options => _cluster.Options;
 
-    /// <exception cref="SimulationException">A promise was broken; the message says how to see it again.</exception>
+    /// <exception cref="SimulationException">An invariant was violated. The message says how to reproduce the run.</exception>
     public void Run()
     {
         try
@@ -49,7 +51,7 @@ public sealed class SimRun
         _cluster.History.RequireLinearizable();
     }
 
-    /// <summary>Every register is written and read once more, so that what was lost shows.</summary>
+    /// <summary>Writes and reads every register once more, to expose lost writes.</summary>
     private void CheckProgress()
     {
         var left = 2 * Options.Keys;

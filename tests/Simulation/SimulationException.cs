@@ -1,6 +1,6 @@
 namespace Simulation;
 
-/// <summary>A promise was broken.</summary>
+/// <summary>An invariant of the simulation was violated.</summary>
 public sealed class SimulationException(string message, Exception? cause = null) : Exception(message, cause)
 {
     public static void Require(bool holds, string otherwise)

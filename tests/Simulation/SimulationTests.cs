@@ -4,10 +4,13 @@ using Xunit.Abstractions;
 
 namespace Simulation;
 
-/// <summary>Whole clusters under fire. SIM_SEEDS says how many, SIM_FIRST from which seed on, SIM_SEED picks one and shows its trace.</summary>
+/// <summary>
+/// Simulates entire clusters with fault injection. SIM_SEEDS sets the number of seeds and SIM_FIRST the first one. SIM_SEED runs
+/// a single seed and prints its trace.
+/// </summary>
 public sealed class SimulationTests(ITestOutputHelper output)
 {
-    /// <summary>So many failing seeds are told before it stops.</summary>
+    /// <summary>The test stops after this many failing seeds.</summary>
     private const int MaxFailures = 10;
 
     [Fact]
@@ -32,7 +35,10 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.True(statistics.Failures.Count == 0, string.Join("\n\n", statistics.Failures));
     }
 
-    /// <summary>Seeds that once failed, each with what it found. What a seed does changes with the simulator; the bug has a test of its own, too.</summary>
+    /// <summary>
+    /// Seeds that once failed, each with the bug that it found. A seed's run changes whenever the simulator does, so each bug
+    /// also has its own test.
+    /// </summary>
     [Theory]
     [InlineData(69, "entries that waited for the disk were appended to the log that a snapshot had begun anew")]
     [InlineData(213, "a vote request asked the new log for an entry of the old one")]
@@ -57,7 +63,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.NotEqual(Course(7), Course(8));
     }
 
-    /// <summary>A run in which nothing happens proves nothing.</summary>
+    /// <summary>Guards against runs in which so little happens that they prove nothing.</summary>
     [Fact]
     public void Clients_get_work_done_under_fire()
     {

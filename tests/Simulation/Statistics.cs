@@ -1,6 +1,6 @@
 namespace Simulation;
 
-/// <summary>How much happened, so that a run in which nothing does is noticed.</summary>
+/// <summary>Counts the activity of runs, so that runs without any activity are noticed.</summary>
 public sealed class Statistics
 {
     private readonly List<string> _failures = [];
@@ -12,7 +12,7 @@ public sealed class Statistics
 
     public int Writes => _writes;
 
-    /// <summary>What the runs that failed said.</summary>
+    /// <summary>The error messages of the failed runs.</summary>
     public IReadOnlyList<string> Failures => _failures;
 
     public void Run(ulong seed)

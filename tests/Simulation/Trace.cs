@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Simulation;
 
-/// <summary>What happened, for people. Lines are made only when somebody wants to read them; every happening goes into the fingerprint, which tells whether two runs were the same.</summary>
+/// <summary>
+/// A readable log of a run. Lines are recorded only if tracing is on, but every event updates the fingerprint, which shows
+/// whether two runs were identical.
+/// </summary>
 public sealed class Trace(Heart heart, bool isOn)
 {
     private const int MaxLines = 200_000;
@@ -15,7 +18,7 @@ public sealed class Trace(Heart heart, bool isOn)
 
     public IReadOnlyCollection<string> Lines => _lines;
 
-    /// <summary>Time in ticks, who, what.</summary>
+    /// <summary>Adds a line with the time in ticks, the actor and the event.</summary>
     public void Add(string who, string what)
     {
         if (!isOn)

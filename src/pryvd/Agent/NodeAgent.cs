@@ -22,13 +22,16 @@ using Pryvd.Store;
 
 namespace Pryvd.Agent;
 
-/// <summary>The agent of this node over all sessions of the daemon: one at a time follows the session that is there (a member's or an observer's).</summary>
+/// <summary>
+/// The node's agent for the lifetime of the daemon. It starts a runner for each cluster session (member or observer), one at a
+/// time.
+/// </summary>
 internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore artifacts, IDriver driver, NodeImages images) : IWorkloads, IDisposable
 {
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long a secret is waited for when the leader must open it.</summary>
+    /// <summary>Timeout for secrets that the leader has to decrypt.</summary>
     private static readonly TimeSpan SecretPatience = TimeSpan.FromSeconds(3);
 
     private readonly OpenedSecrets _secrets = new((items, cancel) => new SecretOpening(host, leader).OpenAsync(
@@ -44,22 +47,22 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
 
     public FigureBook Figures { get; } = new();
 
-    /// <summary>Compose projects that run here again after they were taken over.</summary>
+    /// <summary>Compose projects that are running on this node again although pryvd took them over.</summary>
     public IReadOnlyList<ReturnedProject> Returned { get; private set; } = [];
 
-    /// <summary>Whether systemd runs this daemon, and so starts it again with the machine.</summary>
+    /// <summary>Whether the daemon runs under systemd and is therefore started again after a reboot.</summary>
     public bool IsService { get; init; }
 
-    /// <summary>Does what operations want of this node, until it is cancelled.</summary>
+    /// <summary>Runs this node's share of operations until cancelled.</summary>
     public required Func<AgentParts, LocalStore, CancellationToken, Task> Operations { get; init; }
 
     /// <summary>Opens the backup repository and returns the error, or an empty string. The argument is null between two sessions.</summary>
     public required Func<AgentParts?, CancellationToken, Task<string>> BackupRepositoryCheck { get; init; }
 
-    /// <summary>What the agent works with; null between two sessions.</summary>
+    /// <summary>The agent's dependencies. Null between sessions.</summary>
     public AgentParts? Parts => _running?.Parts;
 
-    /// <summary>Runs until the session ends; what runs on the node goes on.</summary>
+    /// <summary>Runs until the session ends. Instances keep running afterwards.</summary>
     public async Task RunAsync(ClusterSession session)
     {
         await _turn.WaitAsync().ConfigureAwait(false);
@@ -102,7 +105,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 run,
                 session.Faults.KeepAsync("reading the logs of proxies", () => new TrafficWatch(parts, local, Traffic).RunAsync(run), run),
                 session.Faults.KeepAsync(parts.Certificates.Periodic(parts, run), run),
-                session.Faults.KeepAsync("figures of this node", () => new FigureWatch(session, driver.ListAsync, Figures, Traffic, host.Folder.Path).RunAsync(run), run)).ConfigureAwait(false);
+                session.Faults.KeepAsync("collecting this node's metrics", () => new FigureWatch(session, driver.ListAsync, Figures, Traffic, host.Folder.Path).RunAsync(run), run)).ConfigureAwait(false);
         }
         finally
         {
@@ -111,33 +114,35 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
         }
     }
 
-    /// <summary>A planned stop: what is held on a lease is kept over it.</summary>
+    /// <summary>Prepares for a planned stop of the daemon, so that instances with a lease keep running through it.</summary>
     public Task PrepareStopAsync() => _running?.PrepareStopAsync(StopPatience) ?? Task.CompletedTask;
 
-    /// <summary>The machine goes down: what runs here is stopped as its file says, and the cluster knows of it before.</summary>
-    /// <param name="takes">Told how long it may take.</param>
+    /// <summary>
+    /// Handles a machine shutdown: notifies the cluster, then stops the instances as their component files specify.
+    /// </summary>
+    /// <param name="takes">Receives the time that the shutdown may take.</param>
     public Task EndMachineAsync(Action<TimeSpan> takes) => _running?.EndMachineAsync(takes) ?? Task.CompletedTask;
 
-    /// <summary>Carries out what somebody decided on a home of this node that has no data.</summary>
-    /// <exception cref="RpcException">It was refused or failed; the message says why.</exception>
+    /// <summary>Applies an operator's decision about a home on this node whose data is missing.</summary>
+    /// <exception cref="RpcException">The decision was rejected or could not be applied.</exception>
     public Task<DecideDataReply> DecideDataAsync(DecideDataRequest request, CancellationToken cancel) =>
-        _running?.DecideDataAsync(request, cancel) ?? throw Errors.NoLeader("This node is between two steps of its membership");
+        _running?.DecideDataAsync(request, cancel) ?? throw Errors.NoLeader("This node is changing its cluster membership");
 
-    /// <summary>Runs a command that lists machines.</summary>
-    /// <returns>What it printed; and what went wrong, or null.</returns>
+    /// <summary>Runs a discovery command, which lists machines.</summary>
+    /// <returns>The command's output, and an error message or null.</returns>
     public Task<(string Output, string? Problem)> RunCommandAsync(IReadOnlyList<string> command, TimeSpan patience, int maxOutput, CancellationToken cancel) =>
         FactProgram.RunAsync(driver, command, patience, maxOutput, cancel);
 
-    /// <summary>What an instance of this node would be configured with if it started now.</summary>
-    /// <exception cref="RpcException">It is not here; the message says so.</exception>
+    /// <summary>Renders the configuration that an instance on this node would get if it started now.</summary>
+    /// <exception cref="RpcException">The instance is not on this node.</exception>
     public Task<RenderInstanceReply> RenderAsync(RenderInstanceRequest request, CancellationToken cancel) =>
-        _running?.RenderAsync(request, cancel) ?? throw Errors.NoLeader("This node is between two steps of its membership");
+        _running?.RenderAsync(request, cancel) ?? throw Errors.NoLeader("This node is changing its cluster membership");
 
-    /// <summary>How the parts of a component's instances on this node are.</summary>
+    /// <summary>Returns the status of the parts of a component's instances on this node.</summary>
     public Task<ReadPartsReply> ReadPartsAsync(ReadPartsRequest request, CancellationToken cancel) => Running().ReadPartsAsync(request.Component, cancel);
 
-    /// <summary>Restarts one part of an instance of this node.</summary>
-    /// <exception cref="RpcException">It does not run here.</exception>
+    /// <summary>Restarts one part of an instance on this node.</summary>
+    /// <exception cref="RpcException">The part is not running on this node.</exception>
     public Task<RestartPartReply> RestartPartAsync(RestartPartRequest request, CancellationToken cancel) => Running().RestartPartAsync(request, cancel);
 
     public Task<string> CheckBackupRepositoryAsync(CancellationToken cancel) => BackupRepositoryCheck(Parts, cancel);
@@ -148,14 +153,17 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
 
     public GetFiguresReply ReadMetrics(GetFiguresRequest request) => Figures.Read(request);
 
-    private AgentRunner Running() => _running ?? throw Errors.NoLeader("This node is between two steps of its membership");
+    private AgentRunner Running() => _running ?? throw Errors.NoLeader("This node is changing its cluster membership");
 
-    /// <summary>Runs a program in an instance of this node, until it ends or nobody is there any more.</summary>
-    /// <exception cref="RpcException">It was not run; the message says why.</exception>
+    /// <summary>Runs a program in an instance on this node until the program exits or the client disconnects.</summary>
+    /// <exception cref="RpcException">The program could not be started.</exception>
     public Task RunProgramAsync(ProgramOrder order, IAsyncStreamReader<ProgramInput> from, IServerStreamWriter<ProgramOutput> to, CancellationToken over) =>
-        Parts is { } parts ? _programs.RunAsync(parts, order, from, to, over) : throw Errors.NoLeader("This node is between two steps of its membership");
+        Parts is { } parts ? _programs.RunAsync(parts, order, from, to, over) : throw Errors.NoLeader("This node is changing its cluster membership");
 
-    /// <summary>The node has left its cluster, which may run the same elsewhere: all that runs here is asked to stop; the driver kills it after its grace.</summary>
+    /// <summary>
+    /// Stops all runs after the node has left its cluster, which may start the same instances elsewhere. The driver kills a run
+    /// after its grace period.
+    /// </summary>
     public async Task EndRunsAsync()
     {
         await _turn.WaitAsync().ConfigureAwait(false);
@@ -171,7 +179,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
         }
         catch (Exception failure) when (failure is IOException or DriverException or GuardLostException or OperationCanceledException or StoreException)
         {
-            host.Logger.LogWarning("What runs here for the cluster that this node leaves could not be stopped: {Reason}. Stop it by hand", failure.Message);
+            host.Logger.LogWarning("This node is leaving its cluster, but its instances could not be stopped: {Reason}. Stop them manually", failure.Message);
         }
         finally
         {
@@ -181,13 +189,13 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
 
     public void Dispose() => _turn.Dispose();
 
-    /// <summary>One that cannot be stopped leaves the others no less to be stopped.</summary>
+    /// <summary>Logs a failure instead of throwing, so that the remaining runs are still stopped.</summary>
     private async Task EndRunAsync(DriverInstance run, StopPolicy stop, CancellationToken cancel)
     {
         try
         {
             await driver.StopAsync(run.Instance, run.Run, stop, cancel).ConfigureAwait(false);
-            host.Logger.LogInformation("{Instance} is stopped: this node leaves its cluster", run.Instance);
+            host.Logger.LogInformation("{Instance} is stopped because this node is leaving its cluster", run.Instance);
         }
         catch (DriverException failure)
         {
@@ -195,7 +203,9 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
         }
     }
 
-    /// <summary>What components say is not for everybody on the machine; the guard, which writes it, makes the folders below.</summary>
+    /// <summary>
+    /// Keeps other users of the machine from reading component logs. The guard creates the subfolders and writes the logs.
+    /// </summary>
     private static void CloseLogs(AgentPaths paths)
     {
         const UnixFileMode ownerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
@@ -203,7 +213,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
         File.SetUnixFileMode(paths.Logs, ownerOnly);
     }
 
-    /// <summary>Reports are numbered anew in each session, so each has a run id of its own.</summary>
+    /// <summary>Report numbers restart in each session, so each session gets its own run id.</summary>
     private AgentSelf Self(ClusterSession session) => new(
         new NodeId(session.NodeId), Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8)), session.NodeName, host.Options.Datacenter, HostOf(host.Address), Path.GetFullPath(host.Options.Socket), new AgentPaths(Path.GetFullPath(host.Folder.Path)))
     {
@@ -213,6 +223,6 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
         StatsdPort = host.Options.Statsd,
     };
 
-    /// <summary>host:port or [host]:port without the port.</summary>
+    /// <summary>Returns the host of "host:port" or "[host]:port".</summary>
     private static string HostOf(string address) => address[..address.LastIndexOf(':')].Trim('[', ']');
 }

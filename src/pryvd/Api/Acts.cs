@@ -9,13 +9,13 @@ namespace Pryvd.Api;
 /// </summary>
 internal static class Acts
 {
-    /// <summary>For a new method whose request has such a field, everything else follows.</summary>
+    /// <summary>A request with a field of this name is automatically treated as revealing secrets.</summary>
     private const string RevealField = "reveal";
 
-    /// <summary>Of methods that show something and change nothing.</summary>
+    /// <summary>Verbs of read-only methods.</summary>
     private static readonly string[] Seeing = ["Explain", "Find", "Get", "List", "NewRequestId", "Plan", "Read", "Render", "Resolve", "Watch"];
 
-    /// <summary>Of these, one for which each node starts a program. That is not for everybody who may look.</summary>
+    /// <summary>Read-only methods that start a process on each node. They need more than read access.</summary>
     private static readonly string[] Starting = ["FindPlace"];
 
     private static readonly string[] Changing =
@@ -24,13 +24,13 @@ internal static class Acts
         "Recover", "Remove", "Replicate", "Restart", "Restore", "Revoke", "Roll", "Rollback", "Run", "Save", "Scale", "Set", "Switch", "Tag", "Take", "Test", "Transfer",
     ];
 
-    /// <summary>Whether a method may change or start something. One with a verb that is not known here counts as one that does.</summary>
+    /// <summary>Whether a method may change or start something. A method with an unknown verb counts as a write.</summary>
     public static bool Changes(string method) => !Has(Seeing, method) || Has(Starting, method);
 
-    /// <summary>Whether its verb is known here.</summary>
+    /// <summary>Whether the method's verb is in one of the lists.</summary>
     public static bool IsKnown(string method) => Has(Seeing, method) || Has(Changing, method);
 
-    /// <summary>Whether secrets are asked for in the clear.</summary>
+    /// <summary>Whether the request asks for secrets in plain text.</summary>
     public static bool Reveals(IMessage request) =>
         request.Descriptor.FindFieldByName(RevealField) is { FieldType: FieldType.Bool, IsRepeated: false } field && (bool)field.Accessor.GetValue(request);
 

@@ -8,15 +8,15 @@ using Pryvd.Store;
 namespace Pryvd.Api;
 
 /// <summary>
-/// What an apply changed. One that is sent a second time, because its first answer was lost with a leader, finds a state that holds the
-/// change already: then its events tell what it was.
+/// Computes what an apply changed. If the request is retried because its first reply was lost with a leader, the state already
+/// contains the change, so the diff is reconstructed from the events.
 /// </summary>
 internal static class AppliedDiffs
 {
-    /// <param name="before">As it was when the request came.</param>
-    /// <param name="index">Where it was applied.</param>
-    /// <param name="now">Holds that.</param>
-    /// <param name="specs">That were applied.</param>
+    /// <summary>Returns one diff per spec.</summary>
+    /// <param name="before">The view when the request arrived.</param>
+    /// <param name="index">The log index at which the command was applied.</param>
+    /// <param name="now">A view that includes that index.</param>
     public static IReadOnlyList<SpecDiff> Of(ReadView before, LogIndex index, ReadView now, IReadOnlyList<ComponentSpec> specs)
     {
         var since = EventPosition.EndOf(now.Now.Epoch, new LogIndex(index.Value - 1));
@@ -25,7 +25,7 @@ internal static class AppliedDiffs
             return ComponentRequests.Diffs(before.State, specs);
         }
 
-        // The events of a command stand together, at most one for each spec.
+        // The events of a command are contiguous, with at most one per spec.
         var told = now.EventsAfter(since, ComponentSubject(""), specs.Count).Events
             .Where(item => item.Position.Index == index)
             .ToDictionary(item => item.Subject, StringComparer.Ordinal);
@@ -42,7 +42,7 @@ internal static class AppliedDiffs
         _ => new SpecDiff(spec.Name, SpecDiff.Changed, []),
     };
 
-    /// <summary>Null where the event holds but size and hash of a long one.</summary>
+    /// <summary>Returns null if the event has only the size and hash of a long spec.</summary>
     private static string? SpecOf(string shown)
     {
         using var document = JsonDocument.Parse(shown);

@@ -13,8 +13,8 @@ using Serilog.Formatting.Json;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Who did what over the local socket or HTTP, and how it ended: every write and every refused one, each secret that was shown, and who read what instances wrote.
-/// Values of variables and tokens never get here.
+/// Logs who did what over the local socket or HTTP, and with which outcome: every write, including rejected ones, every revealed
+/// secret, and every read of instance logs. Variable values and tokens are never logged.
 /// </summary>
 internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterceptor
 {
@@ -23,15 +23,15 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
     private const int MaxText = 512;
     private static readonly object SubjectKey = new();
 
-    // Only methods of the server's own services get here, so there are few.
+    // The cache is bounded, because only the server's own methods reach this interceptor.
     private static readonly ConcurrentDictionary<string, bool> Audited = new(StringComparer.Ordinal);
 
-    /// <summary>What a call is about, as its handler says.</summary>
+    /// <summary>Lets a handler name the object that a call acts on.</summary>
     public static void SetSubject(ServerCallContext context, string subject) => context.UserState[SubjectKey] = subject;
 
     protected override Task<T> RunAsync<T>(ServerCallContext context, object? request, Func<Task<T>> next)
     {
-        // What the node itself may open for its instances is not for people there.
+        // A node that may decrypt secrets for its instances does not necessarily reveal them to its local users.
         if (request is IMessage asked && Acts.Reveals(asked) && host.Session is { } session && session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId)) is { } own && !own.MayOperate())
         {
             log.Security("{Method:l} was refused to uid {Uid} on {Node:l}: no secrets are shown there", context.Method, Caller.Of(context, own.Name).Uid, own.Name);
@@ -58,33 +58,35 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
         }
     }
 
-    /// <summary>A secret was opened for somebody.</summary>
+    /// <summary>Logs that a secret was revealed to a caller.</summary>
     public void Revealed(Actor actor, VarName name) => log.Security(
         "Secret {Key:l} in scope {Scope:l} was revealed to uid {Uid}, pid {Pid} on {Node:l}",
         name.Key, name.Scope.ToString(), actor.Uid, actor.Pid, actor.Node);
 
-    /// <summary>A program begins that somebody runs in an instance; how it ends is told as for all calls. What is typed there gets nowhere.</summary>
+    /// <summary>
+    /// Logs the start of a program that an operator runs in an instance. Its outcome is logged like that of any call. Its input
+    /// is never logged.
+    /// </summary>
     public void Entered(Actor actor, string instance, string node, string command) => log.ForContext(LogCategory.Property, LogCategory.Audit).Information(
         "{Command:l} begins in {Instance:l} on {Place:l} for uid {Uid}, pid {Pid} on {Node:l}", Clip.To(command, MaxText), instance, node, actor.Uid, actor.Pid, actor.Node);
 
-    /// <summary>The same on the node of the instance, for somebody whom another node has let in.</summary>
-    /// <param name="log">Of this node.</param>
-    /// <param name="caller">As <see cref="NameOf"/> wrote it there.</param>
-    /// <param name="instance">It.</param>
-    /// <param name="command">The program.</param>
+    /// <summary>Logs the start of such a program on the instance's node, for a caller whom another node authorized.</summary>
+    /// <param name="caller">The caller, as formatted by <see cref="NameOf"/> on that node.</param>
     public static void EnteredFrom(Serilog.ILogger log, string caller, string instance, string command) => log.ForContext(LogCategory.Property, LogCategory.Audit).Information(
         "{Command:l} begins in {Instance:l} for {Caller:l}", Clip.To(command, MaxText), instance, Clip.To(caller, MaxText));
 
-    /// <summary>Whom this log means, for that of another node.</summary>
+    /// <summary>Formats a caller for the audit log of another node.</summary>
     public static string NameOf(Actor actor) => string.Create(CultureInfo.InvariantCulture, $"{(actor.Remote.Length > 0 ? actor.Remote : $"uid {actor.Uid}, pid {actor.Pid}")} on {actor.Node}");
 
-    /// <summary>Somebody gets all data of a user.</summary>
+    /// <summary>Logs that all data of a user was exported to a caller.</summary>
     public void Given(Actor actor, string user) => log.Security("All data of user {User:l} is given to uid {Uid}, pid {Pid} on {Node:l}", Clip.To(user, MaxText), actor.Uid, actor.Pid, actor.Node);
 
-    /// <summary>Somebody asked for a change over HTTP who may not.</summary>
-    public void Refused(string method, RemoteCaller? caller) => log.Security("{Method:l} was refused to {Caller:l} over HTTP", method, caller?.ToString() ?? "somebody without a token");
+    /// <summary>Logs a write over HTTP that the caller was not permitted to make.</summary>
+    public void Refused(string method, RemoteCaller? caller) => log.Security("{Method:l} was refused to {Caller:l} over HTTP", method, caller?.ToString() ?? "a caller without a token");
 
-    /// <summary>What only shows something is asked for all the time. What instances write may be about people.</summary>
+    /// <summary>
+    /// Reads are too frequent to audit. Instance logs are the exception, because they may contain personal data.
+    /// </summary>
     private static bool IsAudited(string method) => Audited.GetOrAdd(method, static name => name.StartsWith(PublicApi, StringComparison.Ordinal) && (Acts.Changes(name) || name.StartsWith(Output, StringComparison.Ordinal)));
 
     private void Write(ServerCallContext context, Actor actor, long start, Status status)

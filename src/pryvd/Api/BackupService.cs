@@ -13,7 +13,7 @@ using Job = Pryvd.Model.Jobs.Job;
 
 namespace Pryvd.Api;
 
-/// <summary>Starts the jobs that make backups and bring them back (S5).</summary>
+/// <summary>Starts the jobs that create and restore backups (S5).</summary>
 internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes writes) : Backups.BackupsBase
 {
     private const string CreateMethod = "/pryv.v1.Backups/CreateBackup";
@@ -44,7 +44,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
 
     public override async Task<WriteReply> RestoreBackup(RestoreBackupRequest request, ServerCallContext context)
     {
-        // Somebody may have taken a node out a moment ago, by way of another one.
+        // The state must be current, because a node may have just been removed through another node.
         await Reads.ConfirmAsync(host.RequireSession(), context).ConfigureAwait(false);
         var state = host.RequireSession().Store.Read().State;
         _ = Restoring(state, request);
@@ -56,7 +56,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         return await writes.SendAsync<WriteReply>(request, request.User.Length > 0 ? $"user/{request.Component}: {Clip.To(request.User, Names.MaxName)}" : $"instance/{request.Instance}{(request.To.Length > 0 ? $" to {Clip.To(request.To, Names.MaxName)}" : "")}{(request.MayLeave ? ", also out of its place" : "")}", context).ConfigureAwait(false);
     }
 
-    /// <summary>A backup is fetched to the node that has the instance, so there has to be one.</summary>
+    /// <summary>A backup is restored on the instance's node, so the instance must have one.</summary>
     private async Task RequireNodeAsync(ClusterState state, Assignment held, RestoreBackupRequest request, ServerCallContext context)
     {
         if (!request.OnlyVerify)
@@ -95,7 +95,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         return reply;
     }
 
-    /// <summary>What this node says of itself.</summary>
+    /// <summary>Checks this node's access to the backup repository.</summary>
     public static async Task<FindPlaceReply> FindHereAsync(NodeHost host, FindPlaceRequest request, CancellationToken cancel)
     {
         var self = host.RequireSession().NodeName;
@@ -109,10 +109,17 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         var isOpened = Places.NodeOf(request.Folder) is not null;
         try
         {
-            return node.Id.Value == session.NodeId
-                ? await FindHereAsync(host, request, context.CancellationToken).ConfigureAwait(false)
-                : isOpened && node.CommandVersion < CommandVersions.Fourth ? new FindPlaceReply { Unknown = { node.Name } }
-                : await session.Channels.Client(node.Id.Value, node.Address).FindPlaceAsync(request, deadline: DateTime.UtcNow + (isOpened ? OpeningPatience : Patience), cancellationToken: context.CancellationToken).ResponseAsync.ConfigureAwait(false);
+            if (node.Id.Value == session.NodeId)
+            {
+                return await FindHereAsync(host, request, context.CancellationToken);
+            }
+
+            if (isOpened && node.CommandVersion < CommandVersions.Fourth)
+            {
+                return new FindPlaceReply { Unknown = { node.Name } };
+            }
+
+            return await session.Channels.Client(node.Id.Value, node.Address).FindPlaceAsync(request, deadline: DateTime.UtcNow + (isOpened ? OpeningPatience : Patience), cancellationToken: context.CancellationToken).ResponseAsync;
         }
         catch (RpcException)
         {
@@ -120,7 +127,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         }
     }
 
-    /// <summary>The job, from what is known now.</summary>
+    /// <summary>Validates the request and builds the restore job from the given state.</summary>
     private Job Restoring(ClusterState state, RestoreBackupRequest request)
     {
         if (request is { Copy: RestoreJob.Kept, OnlyVerify: false, User.Length: 0 })
@@ -131,16 +138,25 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         BackupRequest.RequirePlace(state);
         if (!Names.IsHex(request.Copy, 8, 64))
         {
-            throw Errors.Invalid($"'{Clip.To(request.Copy, 80)}' is no backup; 'pryvd backup list' shows them.");
+            throw Errors.Invalid($"'{Clip.To(request.Copy, 80)}' is not a backup id; 'pryvd backup list' shows them.");
         }
 
         return request.User.Length > 0 ? UserRestoreRequest.Of(state, host.RequireStore().Users, request) : RestoreJob.Of(Restorable(state, request), request.Copy, request.OnlyVerify);
     }
 
-    /// <returns>All copies, the one that takes writes first.</returns>
-    private static IEnumerable<InstanceId> Restorable(ClusterState state, RestoreBackupRequest request) =>
-        !InstanceId.TryParse(request.Instance, out var instance) || BackupJob.HeldBy(state, instance) is not { } held ? throw Errors.NotFound($"There is no instance {Clip.To(request.Instance, Names.MaxName)} with a node; 'pryvd component list' shows those that there are.")
-            : !held.Spec.KeepsData ? throw Errors.Invalid($"{instance} keeps no data: its component has 'home: anywhere'.")
-            : request.OnlyVerify ? [held.Instance]
-            : Yielding.Others(state, held).Prepend(held.Instance);
+    /// <returns>All replicas of the instance, the primary first.</returns>
+    private static IEnumerable<InstanceId> Restorable(ClusterState state, RestoreBackupRequest request)
+    {
+        if (!InstanceId.TryParse(request.Instance, out var instance) || BackupJob.HeldBy(state, instance) is not { } held)
+        {
+            throw Errors.NotFound($"There is no instance {Clip.To(request.Instance, Names.MaxName)} with a node; 'pryvd component list' shows those that exist.");
+        }
+
+        if (!held.Spec.KeepsData)
+        {
+            throw Errors.Invalid($"{instance} keeps no data: its component has 'home: anywhere'.");
+        }
+
+        return request.OnlyVerify ? [held.Instance] : Yielding.Others(state, held).Prepend(held.Instance);
+    }
 }

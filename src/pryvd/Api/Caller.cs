@@ -7,7 +7,10 @@ using Pryvd.Model;
 
 namespace Pryvd.Api;
 
-/// <summary>Who asks: at the other end of the local socket as the kernel says, which is asked once a connection, and over HTTP as the token says.</summary>
+/// <summary>
+/// Identifies the caller: on the local socket by the kernel's peer credentials, which are read once per connection, and over HTTP
+/// by the token.
+/// </summary>
 internal static class Caller
 {
     private static readonly ConditionalWeakTable<Socket, Known> Sockets = [];
@@ -28,7 +31,7 @@ internal static class Caller
     {
         private Actor _actor = new("", (int)peer.Uid, peer.Pid);
 
-        /// <summary>The same one for all calls: a node's name changes once in its life.</summary>
+        /// <summary>Reuses one object for all calls, because a node's name changes only once.</summary>
         public Actor On(string node)
         {
             var actor = _actor;
@@ -37,10 +40,10 @@ internal static class Caller
     }
 }
 
-/// <summary>Somebody on another machine, let in by a token over TLS; a feature of the request.</summary>
-/// <param name="Name">As the token's line says.</param>
-/// <param name="Address">Where the request came from.</param>
-/// <param name="MayOperate">Whether changes are taken, or reads alone.</param>
+/// <summary>A caller on another machine, authenticated by a token over TLS. Stored as a feature of the request.</summary>
+/// <param name="Name">The name configured for the token.</param>
+/// <param name="Address">The client's address.</param>
+/// <param name="MayOperate">Whether the caller may write, or only read.</param>
 internal sealed record RemoteCaller(string Name, string Address, bool MayOperate)
 {
     public override string ToString() => $"{Name} at {Address}";

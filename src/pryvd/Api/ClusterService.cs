@@ -13,7 +13,7 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Api;
 
-/// <summary>Making, joining and leaving a cluster, and how it stands.</summary>
+/// <summary>The API for creating, joining and leaving a cluster, and for its status.</summary>
 internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluster.ClusterBase
 {
     private static readonly TimeSpan SettlePatience = TimeSpan.FromSeconds(20);
@@ -41,7 +41,7 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
 
     public override async Task Join(JoinRequest request, IServerStreamWriter<Progress> responseStream, ServerCallContext context)
     {
-        var peers = request.Peers.Select(p => HostAndPort.Parse(p, DaemonOptions.DefaultPeerPort) ?? throw Errors.Invalid($"'{p}' is no address; a peer is HOST or HOST:PORT.")).ToList();
+        var peers = request.Peers.Select(p => HostAndPort.Parse(p, DaemonOptions.DefaultPeerPort) ?? throw Errors.Invalid($"'{p}' is not a valid address; a peer is HOST or HOST:PORT.")).ToList();
         if (peers.Count == 0)
         {
             throw Errors.Invalid("No peer was given; name a member of the cluster as HOST or HOST:PORT.");
@@ -63,7 +63,7 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
         await Say(responseStream, "catch-up", "Admitted; getting the state from the peers", 50).ConfigureAwait(false);
         await UntilAsync(
             () => session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId)) is { State: NodeState.Ready } && session.LeaderSilence is not null,
-            "The state has not arrived yet; the node goes on by itself, see 'pryvd status'", context.CancellationToken, until).ConfigureAwait(false);
+            "The state has not arrived yet; the node keeps trying, see 'pryvd status'", context.CancellationToken, until).ConfigureAwait(false);
         await Say(responseStream, "done", $"Node {session.NodeName} is a member of cluster {session.Identity.Cluster.ClusterName}", 100, done: true).ConfigureAwait(false);
     }
 
@@ -79,7 +79,7 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
             await LeaveCluster(request, responseStream, context).ConfigureAwait(false);
         }
 
-        await Say(responseStream, "wipe", "Putting identity and data away", 80).ConfigureAwait(false);
+        await Say(responseStream, "wipe", "Removing identity and cluster data from use", 80).ConfigureAwait(false);
         await host.EndRejoiningAsync().ConfigureAwait(false);
         var kept = await host.ChangeAsync(() => LeaveFlow.WipeAsync(host, request.Purge)).ConfigureAwait(false);
         await Say(responseStream, "done", $"This node is in no cluster; {WhatStays(request.Purge, kept)}", 100, done: true).ConfigureAwait(false);
@@ -90,12 +90,20 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
     public override Task<NewRequestIdReply> NewRequestId(NewRequestIdRequest request, ServerCallContext context) => Task.FromResult(
         new NewRequestIdReply { RequestId = RequestIds.New(host.RequireSession().Store.Applied).ToString() });
 
-    /// <summary>In words: what is left here of the membership. The data of instances is theirs who run them, and never deleted here.</summary>
-    /// <param name="kept">What <see cref="LeaveFlow.WipeAsync"/> returned.</param>
+    /// <summary>
+    /// Describes what remains on this node after it has left. The data of instances belongs to the operator and is never deleted
+    /// here.
+    /// </summary>
+    /// <param name="kept">The result of <see cref="LeaveFlow.WipeAsync"/>.</param>
     private string WhatStays(bool purge, string? kept)
     {
         var homes = new AgentPaths(Path.GetFullPath(host.Folder.Path)).Homes;
-        var state = kept is not null ? $"its log and state are kept in {kept}" : purge ? "its log and state are deleted" : "it had neither log nor state";
+        var state = kept switch
+        {
+            not null => $"its log and state are kept in {kept}",
+            null when purge => "its log and state are deleted",
+            null => "it had neither log nor state",
+        };
         return Directory.Exists(homes) && Directory.EnumerateFileSystemEntries(homes).Any()
             ? $"{state}. The data of its instances stays in {homes}: save it or delete it by hand"
             : state;
@@ -110,7 +118,7 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
             await LeaveFlow.HandOverAsync(leading, context.CancellationToken).ConfigureAwait(false);
         }
 
-        await Say(responseStream, "remove", "Asking the cluster to let this node go", 40).ConfigureAwait(false);
+        await Say(responseStream, "remove", "Asking the cluster to remove this node", 40).ConfigureAwait(false);
         await leader.CallAsync<WriteReply>(request, context, Caller.Of(context, session.NodeName)).ConfigureAwait(false);
     }
 
@@ -118,11 +126,11 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
     {
         if (host.Standing != NodeStanding.New)
         {
-            throw Errors.Conflict($"This node belongs to cluster {host.Identity?.Cluster.ClusterName} already; leave it first with 'pryvd leave'.");
+            throw Errors.Conflict($"This node already belongs to cluster {host.Identity?.Cluster.ClusterName}; leave it first with 'pryvd leave'.");
         }
     }
 
-    /// <summary>Identity problems are the caller's to see.</summary>
+    /// <summary>Returns identity errors to the caller as invalid arguments.</summary>
     private static async Task<T> GuardAsync<T>(Func<Task<T>> step)
     {
         try

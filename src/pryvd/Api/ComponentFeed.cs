@@ -7,13 +7,16 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Api;
 
-/// <summary>Components now, then each time that one of them looks different. Changes that come close together are told as one: each message has all instances.</summary>
-/// <param name="names">Empty for all.</param>
+/// <summary>
+/// Streams the current components, and then each component whenever it changes. Changes in quick succession are coalesced,
+/// because each message contains all instances.
+/// </summary>
+/// <param name="names">The components to watch, or empty for all.</param>
 internal sealed class ComponentFeed(IReadOnlyCollection<string> names)
 {
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>So many times as long as a look at all components takes passes before the next.</summary>
+    /// <summary>After each scan, the feed waits this many times the scan's duration, which limits its CPU use.</summary>
     private const int Rest = 4;
 
     private readonly SortedDictionary<string, Component> _told = new(StringComparer.Ordinal);

@@ -4,19 +4,21 @@ using Pryvd.Specs;
 
 namespace Pryvd.Api;
 
-/// <summary>Components, instances and their differences as the API shows them.</summary>
+/// <summary>Converts components, instances and diffs to API messages.</summary>
 internal static class ComponentMessages
 {
-    /// <summary>The state of an instance whose node is silent or gone: what it said last may long be otherwise.</summary>
+    /// <summary>
+    /// The state of an instance whose node is unresponsive or removed, so that its last report may be outdated.
+    /// </summary>
     public const string Unknown = "unknown";
 
-    /// <summary>The state of an instance that has run once.</summary>
+    /// <summary>The state of a run-once instance that has completed.</summary>
     public const string Done = "done";
 
-    /// <summary>The state of an instance between two runs at set times.</summary>
+    /// <summary>The state of a scheduled instance between two runs.</summary>
     public const string Scheduled = "scheduled";
 
-    private const string Former = "its node has not taken up the newest order yet";
+    private const string Former = "its node has not applied the latest assignment yet";
 
     public static Pryv.V1.Component Of(ClusterState state, Component component) => new()
     {
@@ -85,24 +87,23 @@ internal static class ComponentMessages
         return shown;
     }
 
-    /// <param name="state">Of the cluster.</param>
-    /// <param name="held">The instance.</param>
-    /// <param name="copy">What its node said last; null where nobody knows it.</param>
+    /// <summary>Returns null if the instance has no standby.</summary>
+    /// <param name="copy">The standby node's last report, or null if it is unknown.</param>
     public static Pryv.V1.Standby? StandbyOf(ClusterState state, Assignment held, StandbyCopy? copy) => held.Standby is not { } keeper ? null : new Pryv.V1.Standby
     {
         Node = state.Nodes.Find(keeper)?.Name ?? "", MomentMs = copy?.MomentMs ?? 0, HeldMs = copy?.HeldMs ?? 0, Problem = copy?.Problem ?? "", KeptVersion = copy?.Kept?.Version ?? 0, KeptMomentMs = copy?.Kept?.MomentMs ?? 0,
         Replaced = copy is { IsWhole: true } && copy.Lineage != held.History.Lineage,
     };
 
-    /// <summary>The states of all instances of a component, as <see cref="Of(ClusterState, Component)"/> has them.</summary>
+    /// <summary>Returns the states of all instances of a component, matching <see cref="Of(ClusterState, Component)"/>.</summary>
     public static IEnumerable<string> StatesOf(ClusterState state, Component component) =>
         state.Running.Assignments.Of(component.Name).Select(item => StateOf(state, item).State).Concat(UnplacedOf(state, component).Select(_ => InstanceState.Pending.Word()));
 
-    /// <summary>Those that shall be, and have no node yet.</summary>
+    /// <summary>Returns the wanted instances that have no node yet.</summary>
     public static IEnumerable<InstanceId> UnplacedOf(ClusterState state, Component component) =>
         component.Deleting || component.Stopped ? [] : Wanted(state, component).Except(state.Running.Assignments.Of(component.Name).Select(item => item.Instance));
 
-    /// <summary>One that shall be, but has no node yet.</summary>
+    /// <summary>Builds the message for a wanted instance that has no node yet.</summary>
     public static Pryv.V1.Instance Unplaced(InstanceId instance) => new()
     {
         Id = instance.ToString(),
@@ -142,10 +143,22 @@ internal static class ComponentMessages
     private static (string State, string Detail) StateOf(ClusterState state, Assignment assignment)
     {
         var status = state.Running.StatusOf(assignment);
-        return IsBetweenRuns(state, assignment) ? (Scheduled, assignment.Runs is [.., { Failure.Length: > 0 } last] ? $"its last run failed: {last.Failure}" : "")
-            : RunOnce.IsDone(assignment, status) ? (Done, StatusNote.Done.Sentence())
-            : LostHome.IsHomeGone(state, assignment) && LostHome.Is(state, assignment) ? (InstanceState.DataLost.Word(), LostHome.Why(state, assignment))
-            : Told(state.Nodes.Find(assignment.Node), status);
+        if (IsBetweenRuns(state, assignment))
+        {
+            return (Scheduled, assignment.Runs is [.., { Failure.Length: > 0 } last] ? $"its last run failed: {last.Failure}" : "");
+        }
+
+        if (RunOnce.IsDone(assignment, status))
+        {
+            return (Done, StatusNote.Done.Sentence());
+        }
+
+        if (LostHome.IsHomeGone(state, assignment) && LostHome.Is(state, assignment))
+        {
+            return (InstanceState.DataLost.Word(), LostHome.Why(state, assignment));
+        }
+
+        return Told(state.Nodes.Find(assignment.Node), status);
     }
 
     private static bool IsBetweenRuns(ClusterState state, Assignment assignment) =>
@@ -157,17 +170,20 @@ internal static class ComponentMessages
         var said = (status?.State ?? InstanceState.Pending).Word();
         return node switch
         {
-            null or { IsGone: true } => (Unknown, $"its node was taken out of the cluster; it said {said} last"),
-            { IsSilent: true } => (Unknown, $"node {node.Name} is {node.State.Word()}; it said {said} last"),
+            null or { IsGone: true } => (Unknown, $"its node was taken out of the cluster; it last reported {said}"),
+            { IsSilent: true } => (Unknown, $"node {node.Name} is {node.State.Word()}; it last reported {said}"),
             _ => (said, status?.Detail ?? ""),
         };
     }
 
-    /// <summary>Which there shall be on each node, tags that nodes report of themselves may change: only the leader knows those.</summary>
+    /// <summary>
+    /// For a component that runs on each node the result is approximate, because it may depend on tags that nodes report, which
+    /// only the leader knows.
+    /// </summary>
     private static IEnumerable<InstanceId> Wanted(ClusterState state, Component component) => !component.Spec.OnEachNode ? component.Spec.Instances()
         : state.Running.Assignments.Of(component.Name).Select(held => held.Instance).Concat(Planning.EachNode.Missing(state, component.Spec, view: null).Select(missing => missing.Instance));
 
-    /// <summary>Those that shall be, placed or not, and those that still are.</summary>
+    /// <summary>Returns the wanted instances, placed or not, and the unwanted ones that still exist.</summary>
     private static IEnumerable<Pryv.V1.Instance> InstancesOf(ClusterState state, Component component)
     {
         var placed = state.Running.Assignments.Of(component.Name).ToDictionary(item => item.Instance);

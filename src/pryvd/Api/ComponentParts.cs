@@ -8,20 +8,20 @@ using Node = Pryvd.Model.Node;
 
 namespace Pryvd.Api;
 
-/// <summary>The parts of instances, of which only their own nodes know how they are.</summary>
+/// <summary>Queries and restarts the parts of instances. Only an instance's own node knows the status of its parts.</summary>
 internal sealed class ComponentParts(NodeHost host)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    /// <summary>The one program that a name means, in this node's own state.</summary>
-    /// <exception cref="RpcException">It means none, or several.</exception>
+    /// <summary>Resolves a name to exactly one instance or part, using the local state.</summary>
+    /// <exception cref="RpcException">The name matches none, or several.</exception>
     public static InstanceId Meant(NodeHost host, string name)
     {
         var meant = MeantProgram.Of(host.RequireStore().Read().State.Running, name);
         return meant.Found ?? throw (meant.IsUnknown ? Errors.NotFound(meant.Problem) : Errors.Invalid(meant.Problem));
     }
 
-    /// <summary>Adds how the parts are. What nobody says is unknown.</summary>
+    /// <summary>Adds the status of each part to the message. A part whose node does not report it is shown as unknown.</summary>
     public async Task AddAsync(ClusterState state, Pryv.V1.Component component, bool isStale, CancellationToken cancel)
     {
         var orders = state.Running.Assignments.Of(component.Name).Where(order => order.Spec.Parts.Count > 0).ToDictionary(order => order.Instance.ToString());

@@ -11,10 +11,10 @@ using SpecJson = Pryvd.Model.Components.SpecJson;
 
 namespace Pryvd.Api;
 
-/// <summary>What the leader would do about components, and why: answered from the input of its next plan.</summary>
+/// <summary>Answers what the leader would do with components and why, based on the input of its next plan.</summary>
 internal sealed class ComponentPlans(CurrentOverseer overseer)
 {
-    /// <summary>Nodes that are short of resources, for each of which a place is looked for.</summary>
+    /// <summary>Maximum number of overloaded nodes for which a move is planned.</summary>
     private const int MostShown = 20;
 
     public void Register(LeaderCalls leader)
@@ -41,7 +41,7 @@ internal sealed class ComponentPlans(CurrentOverseer overseer)
         .Select(held => (held.Instance, Standby: ComponentMessages.StandbyOf(input.State, held, input.StandbyOf(held)))).Where(item => item.Standby is not null)
         .ToDictionary(item => $"{item.Instance}", item => item.Standby!, StringComparer.Ordinal);
 
-    /// <summary>Where users would leave nodes that are short of resources.</summary>
+    /// <summary>Returns the moves of users that would relieve overloaded nodes.</summary>
     private static PlanUserMovesReply Relief(PlanInput input) => new()
     {
         Moves = { UserRelief.Plan(input.State, node => input.View.Find(node)?.Score, UserMoveJob.Hooks).Select(relief => new PlannedUserMove { From = $"{relief.From}", To = $"{relief.To}", Reason = relief.Reason }) },
@@ -74,7 +74,7 @@ internal sealed class ComponentPlans(CurrentOverseer overseer)
         reply.Notes.AddRange(SharedHosts.Of(wished.Running, specs));
         reply.Notes.AddRange(StandbyNotices.OfNew(input.State, specs));
         reply.Notes.AddRange(specs.Where(spec => NeedsNoLease(input.Running, spec)).Select(spec =>
-            $"{spec.Name} runs on leases, so that there are never two of an instance: while the cluster has no quorum, it stops. If it keeps nothing, and two at once do no harm, write 'exclusive: false'."));
+            $"{spec.Name} runs on leases, so that an instance never runs twice: while the cluster has no quorum, it stops. If it keeps no data and two at once do no harm, write 'exclusive: false'."));
         reply.Versions.AddRange(specs.Select(spec => input.Running.Components.GetValueOrDefault(spec.Name)?.Version ?? 0));
         reply.Decisions.AddRange(plan.Decisions.Select(decision => new PlannedDecision
         {
@@ -87,16 +87,18 @@ internal sealed class ComponentPlans(CurrentOverseer overseer)
         return reply;
     }
 
-    /// <summary>Said once: people who bring a proxy seldom think of that.</summary>
+    /// <summary>
+    /// The hint is shown only when a component first becomes leased. Operators who deploy a proxy rarely think of this.
+    /// </summary>
     private static bool NeedsNoLease(Model.Components.ComponentTables running, Model.Components.ComponentSpec spec) =>
         spec is { IsLeased: true, IsReplicated: false, Routes.Count: > 0 } or { IsLeased: true, Traffic.Length: > 0 } && running.Components.GetValueOrDefault(spec.Name) is not { Spec.IsLeased: true };
 
-    /// <summary>Said before it is tried again; nobody is kept from that.</summary>
+    /// <summary>Warns that the same spec failed before. The apply is not blocked.</summary>
     private static string? FailedBefore(Model.Components.ComponentTables running, Model.Components.ComponentSpec spec)
     {
         var failed = running.Versions.Of(spec.Name).LastOrDefault(item =>
             item.Fate == Model.Components.VersionFate.Failed && Model.Components.RunPart.Of(item.Spec, withFiles: true) == Model.Components.RunPart.Of(spec, withFiles: true));
-        return failed is null ? null : $"Version {failed.Version} of {spec.Name} ran the same and failed: {failed.Reason}";
+        return failed is null ? null : $"Version {failed.Version} of {spec.Name} had the same settings and failed: {failed.Reason}";
     }
 
     private ExplainInstanceReply Explain(ExplainInstanceRequest request, PlanInput input)
@@ -117,7 +119,7 @@ internal sealed class ComponentPlans(CurrentOverseer overseer)
 
         if (overseer.Paused is { } paused)
         {
-            reply.Next.Add($"no node is called silent now: {paused}");
+            reply.Next.Add($"detection of unresponsive nodes is paused: {paused}");
         }
 
         reply.Nodes.AddRange(told.Nodes.Select(node => new Pryv.V1.NodeVerdict
@@ -139,7 +141,7 @@ internal sealed class ComponentPlans(CurrentOverseer overseer)
         return new GetComponentReply { Component = shown };
     }
 
-    /// <summary>With what its node says of it to the leader alone.</summary>
+    /// <summary>Adds the information that the instance's node reports only to the leader.</summary>
     private static Instance WithReports(Instance shown, PlanInput input)
     {
         if (!Model.Components.InstanceId.TryParse(shown.Id, out var id) || input.Running.Assignments.Find(id) is not { } held)
@@ -161,7 +163,7 @@ internal sealed class ComponentPlans(CurrentOverseer overseer)
         return shown;
     }
 
-    /// <summary>The state as it would be with the spec applied; equal specs change nothing.</summary>
+    /// <summary>Returns the state as it would be after applying the spec. An identical spec changes nothing.</summary>
     private static ClusterState With(ClusterState state, Model.Components.ComponentSpec spec)
     {
         var old = state.Running.Components.GetValueOrDefault(spec.Name);

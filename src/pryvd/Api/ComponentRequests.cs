@@ -8,11 +8,12 @@ using Component = Pryvd.Model.Components.Component;
 
 namespace Pryvd.Api;
 
-/// <summary>What requests say of components, checked before anything is asked of the leader.</summary>
+/// <summary>Parses and validates component requests before they are sent to the leader.</summary>
 internal static class ComponentRequests
 {
-    /// <summary>The specs of the files.</summary>
-    /// <exception cref="Grpc.Core.RpcException">Something is wrong with them: invalid argument, with each fault on a line, as file:line:column: message.</exception>
+    /// <summary>Parses the files into specs.</summary>
+    /// <exception cref="Grpc.Core.RpcException">Invalid argument, with one error per line as file:line:column:
+    /// message.</exception>
     private static IReadOnlyList<ComponentSpec> Specs(ClusterState state, IEnumerable<ComponentFile> files)
     {
         var known = state.Running.Components.Values.SelectMany(component => component.Spec.Programs).Where(program => program.Artifact is not null).DistinctBy(program => program.Artifact!.Sha256)
@@ -21,8 +22,8 @@ internal static class ComponentRequests
         return faults.Count == 0 ? specs : throw Errors.Invalid(string.Join('\n', faults));
     }
 
-    /// <summary>What the files say, or what a component was in a former version.</summary>
-    /// <exception cref="Grpc.Core.RpcException">As above, or that version is not kept.</exception>
+    /// <summary>Returns the specs from the files, or the spec of a previous version if one is requested.</summary>
+    /// <exception cref="Grpc.Core.RpcException">The files are invalid, or that version is no longer retained.</exception>
     public static IReadOnlyList<ComponentSpec> Specs(ClusterState state, IEnumerable<ComponentFile> files, FormerVersion? former)
     {
         if (former is null)
@@ -36,7 +37,7 @@ internal static class ComponentRequests
             : throw Errors.NotFound($"Version {former.Version} of {name} is not kept; 'pryvd component history {name}' shows those that are.");
     }
 
-    /// <summary>How the specs differ from what the cluster has, in their order.</summary>
+    /// <summary>Returns the diff of each spec against the cluster's current one, in the same order.</summary>
     public static IReadOnlyList<SpecDiff> Diffs(ClusterState state, IEnumerable<ComponentSpec> specs) =>
         [.. specs.Select(spec => SpecDiff.Of(state.Running.Components.GetValueOrDefault(spec.Name), spec))];
 
@@ -65,7 +66,7 @@ internal static class ComponentRequests
         return command;
     }
 
-    /// <summary>Who wants what there is already is in nobody's way.</summary>
+    /// <summary>An unchanged spec gets no version check, because it cannot conflict with another change.</summary>
     private static void Require(ClusterState state, PutComponent command, IReadOnlyList<long> versions)
     {
         for (var i = 0; i < versions.Count; i++)
@@ -104,16 +105,16 @@ internal static class ComponentRequests
             case ("stop" or "start", true):
                 throw Errors.Invalid($"A component is stopped or started as a whole; to stop {request.Target} alone, lower the count or drain its node.");
             case ("pause" or "resume" or "promote", true):
-                throw Errors.Invalid($"The update of a component is one for all its instances; name {instance.Component}.");
+                throw Errors.Invalid($"An update applies to all instances of a component; name {instance.Component}.");
             default:
-                throw Errors.Invalid($"'{Clip.To(request.Change, 32)}' is no change; it is stop, start, restart, restart_in_turn, pause, resume or promote.");
+                throw Errors.Invalid($"'{Clip.To(request.Change, 32)}' is not a valid change; use stop, start, restart, restart_in_turn, pause, resume or promote.");
         }
 
         return command;
     }
 
-    /// <summary>The component's spec with another count.</summary>
-    /// <param name="part">Of which each instance shall have so many programs; empty for the instances themselves.</param>
+    /// <summary>Returns the component's spec with a new count.</summary>
+    /// <param name="part">The part whose count per instance is set, or empty to set the number of instances.</param>
     public static ComponentSpec Scaled(Component component, string part, int count)
     {
         if (part.Length > 0 && component.Spec.Parts.All(other => other.Name != part))
@@ -127,7 +128,7 @@ internal static class ComponentRequests
         return SpecRules.Problems(spec) is [var problem, ..] ? throw Errors.Invalid($"{component.Name}{(part.Length > 0 ? $"/{part}" : "")} cannot have {count} {(part.Length > 0 ? "programs" : "instances")}: {problem.Message}.") : spec;
     }
 
-    /// <summary>What is scaled: a component, or a part as in wiki/worker.</summary>
+    /// <summary>Parses the target of a scale request: a component, or a part such as wiki/worker.</summary>
     public static (string Component, string Part) Scaled(string name) => name.Split('/') is [var component, var part] && !InstanceId.TryParse(name, out _) ? (Name(component), part) : (Name(name), "");
 
     public static DeleteComponent Delete(DeleteComponentRequest request)
@@ -135,7 +136,7 @@ internal static class ComponentRequests
         var command = new DeleteComponent { Name = Name(request.Name), Data = request.Data };
         if (request.Data.Length > 0 && (!ComponentWords.TryParse<LeftData>(request.Data, out var data) || data == LeftData.Stays))
         {
-            throw Errors.Invalid($"'{Clip.To(request.Data, 32)}' says nothing of the data; it is expires or purged, or empty for data that stays.");
+            throw Errors.Invalid($"'{Clip.To(request.Data, 32)}' is not a valid value for data; use expires or purged, or leave it empty to keep the data.");
         }
 
         if (request.HasIfVersion)
@@ -146,10 +147,20 @@ internal static class ComponentRequests
         return command;
     }
 
-    public static string Name(string name) =>
-        SpecRules.IsComponentName(name) ? name
-        : InstanceId.TryParse(name, out var instance) ? throw Errors.Invalid($"{instance} is an instance; name its component, {instance.Component}.")
-        : throw Errors.Invalid($"'{Clip.To(name, 64)}' is no component; a name has letters, digits and ._-, a letter or digit first.");
+    public static string Name(string name)
+    {
+        if (SpecRules.IsComponentName(name))
+        {
+            return name;
+        }
+
+        if (InstanceId.TryParse(name, out var instance))
+        {
+            throw Errors.Invalid($"{instance} is an instance; name its component, {instance.Component}.");
+        }
+
+        throw Errors.Invalid($"'{Clip.To(name, 64)}' is not a valid component name; a name has letters, digits and ._-, and starts with a letter or digit.");
+    }
 
     private static SpecFile Of(ComponentFile file) => new(
         Clip.To(file.Name, 256),

@@ -11,7 +11,9 @@ using Pryvd.Agent.Artifacts;
 
 namespace Pryvd.Api;
 
-/// <summary>Components: applied, changed, deleted, listed and watched. What the leader alone can say, plans and explanations, is forwarded.</summary>
+/// <summary>
+/// Applies, changes, deletes, lists and watches components. Requests for plans and explanations are forwarded to the leader.
+/// </summary>
 internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads reads, Writes writes, Watches watches, FormerArtifacts artifacts, AuditLog audit) : Pryv.V1.Components.ComponentsBase
 {
     private const string ApplyMethod = "/pryv.v1.Components/ApplyComponents";
@@ -24,7 +26,10 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
     private readonly ComponentParts _parts = new(host);
     private readonly RestartCounts _restarts = new(host, leader);
 
-    /// <summary>PlanComponents, PlanInstanceMoves, ExplainInstance, GetReplicas and GetRestarts are the planner's; the duties of the leader register them.</summary>
+    /// <summary>
+    /// Registers the leader-side write handlers. The planner's handlers (PlanComponents, PlanInstanceMoves, ExplainInstance,
+    /// GetReplicas and GetRestarts) are registered by the leader duties.
+    /// </summary>
     public void Register()
     {
         leader.Register<ApplyComponentsRequest, ApplyComponentsReply>(ApplyMethod, ApplyAsync);
@@ -139,14 +144,16 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
             : leader.CallAsync<ExplainInstanceReply>(request, context, Caller.Of(context, host.RequireSession().NodeName));
     }
 
-    /// <summary>What the replicated state tells. Plans are made of reports, which this node does not have.</summary>
+    /// <summary>
+    /// Explains the instance from the replicated state only. Planning needs the node reports, which only the leader has.
+    /// </summary>
     private async Task<ExplainInstanceReply> ExplainFromHereAsync(ReadMode mode, InstanceId instance, ServerCallContext context)
     {
         var (view, info) = await reads.BeginAsync(mode, context).ConfigureAwait(false);
         var component = view.State.Running.Components.GetValueOrDefault(instance.Component) ?? throw Unknown(instance.Component);
         var shown = ComponentMessages.Of(view.State, component).Instances.FirstOrDefault(item => item.Id == instance.ToString())
-            ?? throw Errors.NotFound($"There is no instance {instance}, and none is wanted; 'pryvd component list' shows those that are.");
-        return new ExplainInstanceReply { Instance = shown, Next = { "what comes next the leader alone can say; ask again without --stale" }, Info = info };
+            ?? throw Errors.NotFound($"Instance {instance} does not exist and is not configured; 'pryvd component list' shows the existing instances.");
+        return new ExplainInstanceReply { Instance = shown, Next = { "only the leader knows the next steps; run the command again without --stale" }, Info = info };
     }
 
     public override Task<DecideDataReply> DecideData(DecideDataRequest request, ServerCallContext context) => _decisions.SendAsync(request, context);
@@ -156,7 +163,7 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
         var instance = ComponentParts.Meant(host, request.Instance);
         request.Instance = instance.ToString();
         var reply = await InstanceNode.AskAsync(
-            host, instance.Whole, "it alone knows its files", () => host.Workloads.RenderAsync(request, context.CancellationToken),
+            host, instance.Whole, "only that node knows its files", () => host.Workloads.RenderAsync(request, context.CancellationToken),
             node => node.RenderInstanceAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken)).ConfigureAwait(false);
         foreach (var name in reply.Revealed)
         {
@@ -172,7 +179,10 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
     public override Task WatchComponents(WatchComponentsRequest request, IServerStreamWriter<ComponentNews> responseStream, ServerCallContext context) =>
         watches.RunAsync(context, session => new ComponentFeed([.. request.Names.Select(ComponentRequests.Name).Distinct()]).RunAsync(session, watches.Writer(responseStream, context), context));
 
-    /// <summary>Former versions, and content that is in the cluster already, are looked up in this node's own state.</summary>
+    /// <summary>
+    /// Returns the specs that a request asks for. Previous versions and already uploaded content are looked up in this node's
+    /// local state.
+    /// </summary>
     private IReadOnlyList<ComponentSpec> Wished(IEnumerable<ComponentFile> files, FormerVersion? former) =>
         ComponentRequests.Specs(host.RequireStore().Read().State, files, former);
 
@@ -203,7 +213,9 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
         return new ApplyComponentsReply { Index = reply.Index, Components = { diffs.Select(ComponentMessages.Of) }, Versions = { reply.Versions } };
     }
 
-    /// <summary>While a node is of 0.3, data stays as it did there.</summary>
+    /// <summary>
+    /// Builds the delete command. While any node runs 0.3, the data is kept without expiry, as in that version.
+    /// </summary>
     private DeleteComponent Delete(DeleteComponentRequest request)
     {
         var command = ComponentRequests.Delete(request);

@@ -7,14 +7,18 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Api;
 
-/// <summary>Takes what somebody decides on lost data to the node that has the home. Where that is gone, the instance gets another node first (S7).</summary>
+/// <summary>
+/// Forwards an operator's decision about lost data to the node that has the home. If that node was removed, the instance is first
+/// assigned to another node (S7).
+/// </summary>
 internal sealed class DataDecisions(NodeHost host, Rehoming rehoming)
 {
-    /// <summary>A node that has just got the instance may not have read that yet.</summary>
+    /// <summary>How long to retry while a newly assigned node has not yet seen the assignment.</summary>
     private static readonly TimeSpan ReadingPatience = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
-    /// <exception cref="RpcException">It is no decision, nobody has such a home, or its node refused or cannot be reached.</exception>
+    /// <exception cref="RpcException">The request is invalid, the home does not exist, or its node rejected the request or is
+    /// unreachable.</exception>
     public async Task<DecideDataReply> SendAsync(DecideDataRequest request, ServerCallContext context)
     {
         InstanceNode.RequireOperator(host.RequireSession());
@@ -27,7 +31,7 @@ internal sealed class DataDecisions(NodeHost host, Rehoming rehoming)
             try
             {
                 return await InstanceNode.AskAsync(
-                    host, instance, "its data can be decided on there alone", () => host.Workloads.DecideDataAsync(request, context.CancellationToken),
+                    host, instance, "only that node can change its data", () => host.Workloads.DecideDataAsync(request, context.CancellationToken),
                     node => node.DecideDataAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken)).ConfigureAwait(false);
             }
             catch (RpcException failure) when (isNew && failure.StatusCode == StatusCode.NotFound && !giveUp.IsOver)
@@ -40,10 +44,10 @@ internal sealed class DataDecisions(NodeHost host, Rehoming rehoming)
     private static InstanceId Checked(DecideDataRequest request) => request.DecisionCase switch
     {
         DecideDataRequest.DecisionOneofCase.Adopt when !request.Adopt.StartsWith('/') && !request.Adopt.StartsWith(LostHome.Homes, StringComparison.Ordinal) =>
-            throw Errors.Invalid($"The folder is on the node that has the home; give its whole path, from / on, or one in that node's data folder, as in {LostHome.Homes}core/0.moved-17."),
+            throw Errors.Invalid($"The folder must be on the node that has the home. Give an absolute path, or a path in that node's data folder, as in {LostHome.Homes}core/0.moved-17."),
         DecideDataRequest.DecisionOneofCase.Adopt => Requested.Instance(request.Instance),
         DecideDataRequest.DecisionOneofCase.Forget when request.Forget => Requested.Instance(request.Instance),
-        _ => throw Errors.Invalid("Say what the instance goes on with: a folder to adopt, or none."),
+        _ => throw Errors.Invalid("Specify the data that the instance should use: a folder to adopt, or no data."),
     };
 
     private void RequireFolderOfNode(InstanceId instance, DecideDataRequest request)
@@ -51,7 +55,7 @@ internal sealed class DataDecisions(NodeHost host, Rehoming rehoming)
         var state = host.RequireSession().Store.Read().State;
         if (request is { Adopt.Length: > 0, Node: "" } && state.Running.Assignments.Find(instance) is { } held && LostHome.IsHomeGone(state, held))
         {
-            throw Errors.Invalid($"{instance} was on node {state.Nodes.Find(held.Node)?.Name ?? held.Node.Value}, which was taken out of the cluster. Say which node has the folder: --from NODE:{request.Adopt}");
+            throw Errors.Invalid($"{instance} was on node {state.Nodes.Find(held.Node)?.Name ?? held.Node.Value}, which was removed from the cluster. Specify the node that has the folder: --from NODE:{request.Adopt}");
         }
     }
 }

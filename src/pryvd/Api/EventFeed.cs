@@ -9,14 +9,14 @@ using Pryvd.Store;
 namespace Pryvd.Api;
 
 /// <summary>
-/// The events after a position, for as long as anybody asks: pages of what this node has applied, and then a wait for more.
-/// A position that this node has not reached yet is waited for.
+/// Streams the events after a position: first pages of events that this node has applied, then new events as they arrive. Waits
+/// if this node has not reached the position yet.
 /// </summary>
 internal static class EventFeed
 {
     private const int PageSize = 128;
 
-    /// <summary>Pages that hold at least one event, each with the state of its reading, which has all their effects.</summary>
+    /// <summary>Yields non-empty pages of events, each with a view of the state that includes all their effects.</summary>
     public static async IAsyncEnumerable<(ReadView View, IReadOnlyList<Event> Events)> FollowAsync(
         ClusterSession session, EventPosition position, string subjectPrefix, [EnumeratorCancellation] CancellationToken cancel)
     {
@@ -35,7 +35,9 @@ internal static class EventFeed
         }
     }
 
-    /// <summary>The state now, and then each time that something was applied. Whoever takes long over one gets the newest next.</summary>
+    /// <summary>
+    /// Yields the current state, then the new state after each applied command. A slow consumer skips to the newest state.
+    /// </summary>
     public static async IAsyncEnumerable<ReadView> StatesAsync(ClusterSession session, [EnumeratorCancellation] CancellationToken cancel)
     {
         using var done = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -56,9 +58,11 @@ internal static class EventFeed
 
     public static EventPosition Parse(string text) => EventPosition.TryParse(text, out var position)
         ? position
-        : throw Errors.Invalid($"'{Clip.To(text, 80)}' is no position; it is EPOCH:INDEX:NUMBER, as each event has one.");
+        : throw Errors.Invalid($"'{Clip.To(text, 80)}' is not a valid position; expected EPOCH:INDEX:NUMBER, as shown with each event.");
 
-    /// <summary>Refuses to go on after events that are no longer kept: the reader would not know what it has missed.</summary>
+    /// <summary>
+    /// Throws if events after the position are no longer retained, because the reader would miss them without noticing.
+    /// </summary>
     public static void RefuseGap(ReadView view, EventPosition position)
     {
         if (view.HasLostAfter(position))
@@ -66,11 +70,11 @@ internal static class EventFeed
             var oldest = view.OldestEvent();
             throw new RpcException(new Status(
                 StatusCode.OutOfRange,
-                $"Events after position {position} are no longer kept; the oldest one kept is {oldest?.ToString() ?? "yet to come"}. Look at the state as it is now and follow from there."));
+                $"Events after position {position} are no longer kept; the oldest one kept is {oldest?.ToString() ?? "yet to come"}. Read the current state and follow from there."));
         }
     }
 
-    /// <summary>Waits until the index is applied here; the end of the session ends the watch.</summary>
+    /// <summary>Waits until this node has applied the index. Throws if the session ends first.</summary>
     public static async Task MoreAsync(ClusterSession session, LogIndex index, CancellationToken cancel)
     {
         var more = session.Store.WaitAppliedAsync(index, cancel);
@@ -78,7 +82,7 @@ internal static class EventFeed
         if (first != more)
         {
             throw new RpcException(new Status(
-                StatusCode.Unavailable, "This node has stopped taking part in its cluster, so the watch was ended; go on from the last position on another node."));
+                StatusCode.Unavailable, "The watch ended because this node is no longer active in its cluster; resume from the last position on another node."));
         }
 
         await more.ConfigureAwait(false);

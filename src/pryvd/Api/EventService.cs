@@ -5,7 +5,7 @@ using Pryvd.Store;
 
 namespace Pryvd.Api;
 
-/// <summary>What has changed, and what changes.</summary>
+/// <summary>Lists and watches cluster events.</summary>
 internal sealed class EventService(Reads reads, Watches watches) : Events.EventsBase
 {
     private const int DefaultLimit = 100;
@@ -48,7 +48,7 @@ internal sealed class EventService(Reads reads, Watches watches) : Events.Events
         Cause = item.Cause,
     };
 
-    /// <summary>The key of the variable that it is about, or the end of another subject.</summary>
+    /// <summary>Returns the last segment of the event's subject. For a variable, this is its key.</summary>
     private static string KeyOf(Model.Event item) => item.Subject[(item.Subject.LastIndexOf('/') + 1)..];
 
     private sealed class Each(string subject) : Feed<Pryv.V1.Event>(subject)

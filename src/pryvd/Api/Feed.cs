@@ -7,13 +7,14 @@ using Pryvd.Store;
 namespace Pryvd.Api;
 
 /// <summary>
-/// What is there now, then each change. A change shows the record as it has become: a watcher that lags sees the newest one once, not each one in between.
+/// Streams the current records, then each change. A change carries the record's latest state, so a lagging watcher skips
+/// intermediate versions.
 /// </summary>
-/// <param name="subject">Only events whose subjects begin so tell of changes.</param>
+/// <param name="subject">Subject prefix of the events that signal a change.</param>
 internal abstract class Feed<T>(string subject)
     where T : class
 {
-    /// <param name="since">The position after which the reader goes on; empty for one that begins.</param>
+    /// <param name="since">The position to resume after, or empty to start a new watch.</param>
     public async Task RunAsync(ClusterSession session, string since, PatientWriter<T> writer, ServerCallContext context)
     {
         var start = await WatchStart.AtAsync(session, since, context).ConfigureAwait(false);
@@ -31,12 +32,16 @@ internal abstract class Feed<T>(string subject)
         }
     }
 
-    /// <summary>Before the last one is out, there is no position from which a reader would get the rest.</summary>
+    /// <summary>
+    /// Returns the current records. Only the last one may carry a position, because a reader cannot resume in the middle of them.
+    /// </summary>
     protected virtual IEnumerable<T> Now(ReadView view) => [];
 
-    /// <param name="view">It has all effects of the events.</param>
+    /// <param name="view">A state that includes all effects of the events.</param>
     protected abstract IEnumerable<T> Changes(ReadView view, IReadOnlyList<Event> events);
 
-    /// <summary>Where a reader goes on after the message; empty where only a new beginning helps.</summary>
+    /// <summary>
+    /// Returns the position at which a reader can resume after the message, or empty if the reader must start over.
+    /// </summary>
     protected abstract string PositionOf(T message);
 }

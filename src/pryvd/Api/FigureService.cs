@@ -9,10 +9,13 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Api;
 
-/// <summary>What the nodes measure, asked for where it is. One that does not answer is named, and is no failure.</summary>
+/// <summary>
+/// Collects metrics from the nodes that measure them. A node that does not respond is listed as missing and does not fail the
+/// call.
+/// </summary>
 internal sealed class FigureService(NodeHost host) : Figures.FiguresBase
 {
-    /// <summary>Nodes that one call asks.</summary>
+    /// <summary>Maximum number of nodes that one call queries.</summary>
     private const int MostNodes = 100;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
@@ -21,7 +24,7 @@ internal sealed class FigureService(NodeHost host) : Figures.FiguresBase
     {
         if (request.Span is not ("" or "hour" or FigureBook.Day))
         {
-            throw Errors.Invalid($"'{request.Span}' is no span of figures; they are kept for the last hour and the last day.");
+            throw Errors.Invalid($"'{request.Span}' is not a valid time span; metrics are kept for the last hour and the last day.");
         }
 
         var session = host.RequireSession();
@@ -32,7 +35,10 @@ internal sealed class FigureService(NodeHost host) : Figures.FiguresBase
         return sum;
     }
 
-    /// <summary>An instance may have been anywhere within the last day. First comes the node that has it.</summary>
+    /// <summary>
+    /// Returns the nodes to query, starting with the instance's current node. The instance may have run on any node during the
+    /// last day.
+    /// </summary>
     private static List<Model.Node> NodesFor(string subject, ClusterState state)
     {
         var holder = subject.StartsWith(FigureBook.Instance, StringComparison.Ordinal) && InstanceId.TryParse(subject[FigureBook.Instance.Length..], out var instance) ? state.Running.Assignments.Find(instance)?.Node : null;

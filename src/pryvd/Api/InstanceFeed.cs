@@ -5,8 +5,8 @@ using Pryvd.Store;
 
 namespace Pryvd.Api;
 
-/// <summary>Instances. Several changes of one may be told as one.</summary>
-/// <param name="component">Of one component; empty for all.</param>
+/// <summary>Streams instance changes. Several changes of one instance may be merged into one message.</summary>
+/// <param name="component">The component to watch, or empty for all.</param>
 internal sealed class InstanceFeed(string component) : Feed<InstanceChange>(component.Length == 0 ? SubjectPrefix : $"{SubjectPrefix}{component}/")
 {
     private const string SubjectPrefix = "instance/";

@@ -8,11 +8,14 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Api;
 
-/// <summary>Takes a call to the node that has an instance, since that node alone can answer it.</summary>
+/// <summary>Forwards a call to the node that hosts an instance, because only that node can answer.</summary>
 internal static class InstanceNode
 {
-    /// <summary>For calls that change or start something. Other nodes refuse people who may only look; for what this node does itself, no other one is asked.</summary>
-    /// <exception cref="RpcException">People here may only look.</exception>
+    /// <summary>
+    /// Guards calls that change or start something. Other nodes reject such calls from a read-only node, but calls that this node
+    /// handles itself must be checked here.
+    /// </summary>
+    /// <exception cref="RpcException">Users of this node have read-only access.</exception>
     public static void RequireOperator(ClusterSession session)
     {
         if (session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId)) is { } own && !own.MayOperate())
@@ -21,12 +24,11 @@ internal static class InstanceNode
         }
     }
 
-    /// <param name="host">This node.</param>
-    /// <param name="instance">What the call is about.</param>
-    /// <param name="why">Why no other node can answer, for errors.</param>
-    /// <param name="here">The call when this is the node.</param>
-    /// <param name="there">The call to another one.</param>
-    /// <exception cref="RpcException">No node has the instance, or its node refused, cannot be reached, or does not know the call.</exception>
+    /// <param name="why">Why no other node can answer; used in error messages.</param>
+    /// <param name="here">Handles the call if this node hosts the instance.</param>
+    /// <param name="there">Sends the call to another node.</param>
+    /// <exception cref="RpcException">No node hosts the instance, or its node rejected the call, is unreachable or does not
+    /// support the call.</exception>
     public static async Task<T> AskAsync<T>(NodeHost host, InstanceId instance, string why, Func<Task<T>> here, Func<Peer.PeerClient, AsyncUnaryCall<T>> there)
     {
         var session = host.RequireSession();
@@ -34,7 +36,7 @@ internal static class InstanceNode
         var order = state.Running.Assignments.Find(instance) ?? throw Errors.NotFound($"There is no instance {instance} on any node; 'pryvd component list' shows those that there are.");
         if (state.Nodes.Find(order.Node) is not { IsGone: false } node)
         {
-            throw Errors.Conflict($"{instance} runs nowhere: {(LostHome.IsHomeGone(state, order) ? LostHome.Why(state, order) : "its node was taken out of the cluster, and it has no other one yet")}.");
+            throw Errors.Conflict($"{instance} is not running on any node: {(LostHome.IsHomeGone(state, order) ? LostHome.Why(state, order) : "its node was removed from the cluster, and no other node is assigned yet")}.");
         }
 
         if (node.Id.Value == session.NodeId)

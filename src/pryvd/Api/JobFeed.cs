@@ -8,13 +8,16 @@ using Job = Pryvd.Model.Jobs.Job;
 
 namespace Pryvd.Api;
 
-/// <summary>One job for somebody who watches it, until it ends: its record, and what commands write for it, fetched from the nodes where they run.</summary>
+/// <summary>
+/// Streams one job to a watcher until the job ends: its record, and the output of its commands, fetched from the nodes that run
+/// them.
+/// </summary>
 internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, LogService logs, PatientWriter<JobNews> writer)
 {
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    /// <summary>How far the output of each node was sent.</summary>
+    /// <summary>For each node, the position up to which its output has been sent.</summary>
     private readonly Dictionary<string, string> _read = new(StringComparer.Ordinal) { [request.AfterNode] = request.After };
     private NodeId? _works;
 
@@ -45,7 +48,10 @@ internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, L
         }
     }
 
-    /// <summary>Once more after the command has ended: its last lines come before the step that follows.</summary>
+    /// <summary>
+    /// Copies new output. A node is read once more after its command has exited, so that the last lines appear before the next
+    /// step.
+    /// </summary>
     private async Task FollowOutputAsync(Job job, CancellationToken cancel)
     {
         NodeId? works = job.Work is { Action: not JobWork.Reboot } work ? work.Node : null;
@@ -57,7 +63,8 @@ internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, L
             }
             catch (RpcException away) when (away.StatusCode != StatusCode.ResourceExhausted && !cancel.IsCancellationRequested)
             {
-                // Its daemon is away, or the command has not begun. The output is kept there and read the next time.
+                // The node's daemon is unreachable or the command has not started. The output stays on the node and is read on
+                // the next poll.
             }
         }
 
@@ -89,7 +96,10 @@ internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, L
         }
     }
 
-    /// <summary>Until something was applied; for a moment only while a command runs, which may write.</summary>
+    /// <summary>
+    /// Waits until a log entry is applied. While a command runs, returns after the poll interval at the latest, to fetch its
+    /// output.
+    /// </summary>
     private async Task MoreAsync(Pryv.Consensus.LogIndex next, CancellationToken cancel)
     {
         using var awake = CancellationTokenSource.CreateLinkedTokenSource(cancel);

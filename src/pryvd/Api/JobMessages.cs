@@ -4,7 +4,7 @@ using Pryvd.Operations;
 
 namespace Pryvd.Api;
 
-/// <summary>Jobs as the API shows them.</summary>
+/// <summary>Converts jobs to API messages.</summary>
 internal static class JobMessages
 {
     public static Pryv.V1.Job Of(ClusterState state, Job job) => new()

@@ -12,13 +12,16 @@ using Job = Pryvd.Model.Jobs.Job;
 
 namespace Pryvd.Api;
 
-/// <summary>Long operations: listed, watched, cancelled and approved (R9). The leader takes them on, whoever asks here.</summary>
+/// <summary>
+/// Lists, watches, cancels and approves long-running jobs (R9). The leader runs the jobs, regardless of which node receives the
+/// request.
+/// </summary>
 internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads, Writes writes, Watches watches, LogService logs) : Pryv.V1.Jobs.JobsBase
 {
     private const string CancelMethod = "/pryv.v1.Jobs/CancelJob";
     private const string ApproveMethod = "/pryv.v1.Jobs/ApproveJob";
 
-    /// <summary>The leader may take the job a step on while somebody changes it.</summary>
+    /// <summary>A change is retried because the leader may advance the job concurrently.</summary>
     private const int MostTries = 20;
 
     public void Register()
@@ -60,7 +63,7 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
 
     public override Task<WriteReply> ApproveJob(ApproveJobRequest request, ServerCallContext context) => writes.SendAsync<WriteReply>(request, $"job/{request.Id}", context);
 
-    /// <summary>On the leader.</summary>
+    /// <summary>Registers the leader-side handler that starts a job.</summary>
     private void Register<T>(StartRequest<T> start)
         where T : IMessage<T>, IStartingRequest, new() =>
         writes.Register<T>(start.Method, start.Cause, request => request.RequestId, (request, envelope) =>
@@ -110,7 +113,7 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
     private Task<WriteReply> StartAsync<T>(StartRequest<T> start, T request, ServerCallContext context)
         where T : IMessage<T> => writes.SendAsync<WriteReply>(request, start.Subject(request), context);
 
-    /// <summary>On the leader. The change is made from the job as it is; asking twice changes nothing more.</summary>
+    /// <summary>Runs on the leader. The change is computed from the job's current record and is idempotent.</summary>
     private async Task<WriteReply> ChangeAsync(long id, Actor actor, string cause, Func<Job, Job> change, CancellationToken cancel)
     {
         for (var attempt = 1; ; attempt++)
@@ -130,17 +133,17 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
             }
             catch (RpcException moved) when (moved.StatusCode == StatusCode.FailedPrecondition && attempt < MostTries)
             {
-                // It was decided from a record that has changed since.
+                // The job record changed in the meantime. Retry with the new record.
             }
         }
     }
 
     private Job Cancelled(Job job, bool isNow) => JobRules.Cancel(host.RequireSession().Store.Read().State, RequireOpen(job), isNow)
-        ?? throw Errors.Conflict($"Job {job.Id} is at its step {job.Step}, which cannot be taken back any more; it goes on to its end.");
+        ?? throw Errors.Conflict($"Job {job.Id} is at step {job.Step}, which can no longer be rolled back; the job will run to completion.");
 
     private static Job Approved(Job job) => RequireOpen(job).State is JobState.Waiting or JobState.Halted
         ? JobRules.Approve(job)
-        : throw Errors.Conflict($"Job {job.Id} waits for nobody's approval: it is {job.State.Word()}.");
+        : throw Errors.Conflict($"Job {job.Id} is not waiting for approval: it is {job.State.Word()}.");
 
     private static Job RequireOpen(Job job) => job.IsOpen ? job : throw Errors.Conflict($"Job {job.Id} has ended: it is {job.State.Word()}.");
 

@@ -3,16 +3,18 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Api;
 
-/// <summary>What an instance lacks to be as its component asks for. The command line and the dashboard wait for that to be nothing.</summary>
+/// <summary>
+/// Describes how an instance differs from its component's desired state. The CLI and the dashboard wait until the description is
+/// empty.
+/// </summary>
 internal static class Lacks
 {
-    /// <summary>Of one that is nowhere.</summary>
+    /// <summary>The description of an instance that is not assigned to a node.</summary>
     public const string Node = "has no node yet";
 
-    /// <param name="state">The cluster.</param>
-    /// <param name="held">The instance.</param>
-    /// <param name="shown">The same as the API shows it.</param>
-    /// <returns>Empty for nothing. What is to stop lacks its end, as far as its node can say.</returns>
+    /// <param name="shown">The instance as the API shows it.</param>
+    /// <returns>Empty if the instance is in its desired state. An instance that should stop differs until it has stopped, unless
+    /// its state is unknown.</returns>
     public static string Of(ClusterState state, Assignment held, Pryv.V1.Instance shown)
     {
         if (state.Running.Components.GetValueOrDefault(held.Instance.Component) is not { Deleting: false } component)

@@ -12,19 +12,13 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Api;
 
-/// <summary>The local socket: the public API, reflection and health.</summary>
+/// <summary>Serves the public API, gRPC reflection and health checks on the local socket.</summary>
 internal static class LocalListener
 {
     public const int MaxMessageBytes = 8 * 1024 * 1024;
 
-    /// <param name="socket">Where it listens.</param>
-    /// <param name="host">The node.</param>
-    /// <param name="leader">What the leader is asked for.</param>
-    /// <param name="artifacts">Those of this node.</param>
-    /// <param name="health">For probes.</param>
-    /// <param name="log">For what the server and its services say.</param>
-    /// <param name="sort">Sees each connection first, and may answer it in another way than gRPC.</param>
-    /// <param name="limits">What watches may cost.</param>
+    /// <param name="sort">Sees each connection first, and may handle it with a protocol other than gRPC.</param>
+    /// <param name="limits">Resource limits for watches.</param>
     public static WebApplication Build(
         SocketFile socket, NodeHost host, LeaderCalls leader, ArtifactStore artifacts, NodeHealth health, Serilog.ILogger log,
         Func<ConnectionDelegate, ConnectionDelegate> sort, WatchLimits? limits = null)

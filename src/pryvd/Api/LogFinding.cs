@@ -8,7 +8,9 @@ using Node = Pryvd.Model.Node;
 
 namespace Pryvd.Api;
 
-/// <summary>Asks all collectors of a datacenter for lines, since a node may have sent to several over the time.</summary>
+/// <summary>
+/// Searches all log collectors of a datacenter, because a node may have sent its logs to different collectors over time.
+/// </summary>
 internal sealed class LogFinding(ClusterSession session, string datacenter)
 {
     private const int LinesPerMessage = 100;
@@ -43,12 +45,12 @@ internal sealed class LogFinding(ClusterSession session, string datacenter)
     {
         if (request.Category.Length > 0 && !Categories.Contains(request.Category))
         {
-            throw Errors.Invalid($"'{request.Category}' is no category; there are {string.Join(", ", Categories)}.");
+            throw Errors.Invalid($"'{request.Category}' is not a valid category; use one of {string.Join(", ", Categories)}.");
         }
 
         var now = session.Parts.Clock.GetUtcNow().AddHours(1).ToUnixTimeMilliseconds();
         return request.Most is < 0 or > LogSearch.MostLines || request.SinceMs < 0 || request.UntilMs < 0
-            ? throw Errors.Invalid($"A search gives at most {LogSearch.MostLines} lines, and its times are after 1970.")
+            ? throw Errors.Invalid($"A search returns at most {LogSearch.MostLines} lines, and its times must be after 1970.")
             : new FindLogsRequest(request)
             {
                 Most = request.Most == 0 ? LogSearch.MostLines : request.Most,

@@ -10,30 +10,32 @@ using Pryvd.Sessions;
 namespace Pryvd.Api;
 
 /// <summary>
-/// Output of an instance for one reader, read where the instance is. Who follows it stays: when that node's daemon is away it is said, once, and
-/// the output goes on where it was when it is back. When the instance moves, the output of its new node follows.
+/// Relays an instance's output to one reader from the node that hosts the instance. In follow mode the stream stays open: an
+/// unreachable node is reported once, and the output resumes when the node is back. If the instance moves, the output continues
+/// from its new node.
 /// </summary>
-/// <param name="here">Reads what this node has.</param>
+/// <param name="here">Reads the output stored on this node.</param>
 internal sealed class LogRelay(
     ClusterSession session, ReadLogsRequest request, PatientWriter<LogLines> writer, ServerCallContext context,
     Func<ReadLogsRequest, CancellationToken, IAsyncEnumerable<LogLines>> here)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Where to go on at nodes that it has left, should it come back.</summary>
+    /// <summary>Resume positions on the instance's previous nodes, in case the instance returns to one of them.</summary>
     private readonly Dictionary<string, string> _left = new(StringComparer.Ordinal);
     private readonly ReadLogsRequest _next = request.Clone();
     private bool _isAnswered;
     private bool _isBegun;
     private bool _isAway;
 
-    /// <param name="instance">One that the cluster wants; it may have no node yet.</param>
-    /// <exception cref="RpcException">The node cannot be reached, and nobody follows or it never could; or the instance is there no more.</exception>
+    /// <param name="instance">A configured instance, which may not have a node yet.</param>
+    /// <exception cref="RpcException">The instance no longer exists, or its node is unreachable and the reader is not following
+    /// or has received nothing yet.</exception>
     public async Task RunAsync(InstanceId instance)
     {
         if (request.Follow && (Placed(instance) is not { } first || !HasStarted(first)))
         {
-            await SayAsync($"{instance} does not run now, 'pryvd component explain {instance}' says why; what it writes follows").ConfigureAwait(false);
+            await SayAsync($"{instance} is not running, 'pryvd component explain {instance}' shows why; waiting for output").ConfigureAwait(false);
         }
 
         for (var at = request.Follow ? await PlacedAsync(instance).ConfigureAwait(false) : Placed(instance); at is not null; at = await AgainAsync(at).ConfigureAwait(false))
@@ -59,7 +61,7 @@ internal sealed class LogRelay(
         }
     }
 
-    // What a daemon says that is ending or has just begun, or nothing any more.
+    // These status codes come from a daemon that is stopping, starting or no longer responding.
     private bool IsAway(RpcException lost) => !context.CancellationToken.IsCancellationRequested
         && lost.StatusCode is StatusCode.Unavailable or StatusCode.Internal or StatusCode.Cancelled or StatusCode.Unknown or StatusCode.FailedPrecondition;
 
@@ -92,7 +94,7 @@ internal sealed class LogRelay(
         catch (Exception e) when (e is OperationCanceledException or RpcException { StatusCode: StatusCode.Cancelled }
             && over.IsCancellationRequested && !context.CancellationToken.IsCancellationRequested)
         {
-            // It moved; what follows is on its new node.
+            // The instance moved. The remaining output is on its new node.
         }
         finally
         {
@@ -114,7 +116,10 @@ internal sealed class LogRelay(
         }
     }
 
-    /// <summary>Tells the reader that the stream is open, though an instance may be silent for long.</summary>
+    /// <summary>
+    /// Sends the response headers, so that the reader knows the stream is open even if the instance writes nothing for a long
+    /// time.
+    /// </summary>
     private async Task AnswerAsync()
     {
         if (!_isAnswered && !_isBegun)
@@ -125,7 +130,9 @@ internal sealed class LogRelay(
         _isAnswered = true;
     }
 
-    /// <summary>Its last lines there are read within a pause.</summary>
+    /// <summary>
+    /// Cancels the read after the instance has moved, waiting one more poll interval for its last lines on the old node.
+    /// </summary>
     private async Task EndWhenMovedAsync(Assignment at, CancellationTokenSource over)
     {
         try
@@ -140,7 +147,7 @@ internal sealed class LogRelay(
         }
         catch (OperationCanceledException)
         {
-            // The reader went away, or the output ended by itself.
+            // The reader disconnected or the output ended.
         }
     }
 
@@ -150,18 +157,18 @@ internal sealed class LogRelay(
         var reason = $"Node {name}, where {at.Instance} is, cannot be reached: {lost.Status.DebugException?.GetBaseException().Message ?? lost.Status.Detail}";
         if (!request.Follow || !_isBegun)
         {
-            throw lost.StatusCode == StatusCode.Unavailable || LostCall.Is(lost) ? new RpcException(new Status(StatusCode.Unavailable, $"{reason} Its output is there and nowhere else.")) : lost;
+            throw lost.StatusCode == StatusCode.Unavailable || LostCall.Is(lost) ? new RpcException(new Status(StatusCode.Unavailable, $"{reason} The instance's output is stored only on that node.")) : lost;
         }
 
         if (!_isAway)
         {
             _isAway = true;
-            session.Parts.Logger.LogInformation("The output of {Instance} is waited for: {Reason}", at.Instance, reason);
-            await SayAsync($"{reason} Its output goes on when it is back.").ConfigureAwait(false);
+            session.Parts.Logger.LogInformation("Waiting for the output of {Instance}: {Reason}", at.Instance, reason);
+            await SayAsync($"{reason} The output resumes when the node is back.").ConfigureAwait(false);
         }
     }
 
-    /// <summary>Where the instance is now.</summary>
+    /// <summary>Waits briefly, then returns the instance's current assignment.</summary>
     private async Task<Assignment> AgainAsync(Assignment former)
     {
         await Task.Delay(Pause, context.CancellationToken).ConfigureAwait(false);
@@ -171,13 +178,13 @@ internal sealed class LogRelay(
             _left[former.Node.Value] = _next.After;
             (_next.After, _next.Tail, _isAway) = (_left.GetValueOrDefault(now.Node.Value, ""), 0, false);
             var name = session.Store.Read().State.Nodes.Find(now.Node)?.Name ?? now.Node.Value;
-            await SayAsync($"{former.Instance} is on node {name} now; what it wrote there follows").ConfigureAwait(false);
+            await SayAsync($"{former.Instance} is on node {name} now; its output from that node follows").ConfigureAwait(false);
         }
 
         return now;
     }
 
-    /// <summary>Waits while it has no node.</summary>
+    /// <summary>Waits until the instance is assigned to a node.</summary>
     private async Task<Assignment> PlacedAsync(InstanceId instance)
     {
         while (true)
@@ -196,7 +203,7 @@ internal sealed class LogRelay(
         }
     }
 
-    /// <summary>Whether the component has so many instances, on nodes or not.</summary>
+    /// <summary>Returns whether the component's spec includes the instance, whether or not it is assigned to a node.</summary>
     public static bool IsWanted(ClusterSession session, InstanceId instance) =>
         session.Store.Read().State.Running.Components.GetValueOrDefault(instance.Component) is { Deleting: false } component && component.Spec.Has(instance.Whole);
 

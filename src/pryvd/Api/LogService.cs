@@ -12,7 +12,7 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Api;
 
-/// <summary>Output of instances, from any node: read where the instance is, and handed on from there.</summary>
+/// <summary>Serves instance output on any node by relaying it from the node that hosts the instance.</summary>
 internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
 {
     public const int MostTail = 1_000_000;
@@ -32,7 +32,7 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
     public override Task FindLogs(FindLogsRequest request, IServerStreamWriter<FoundLogs> responseStream, ServerCallContext context) =>
         RunAsync(context, session => new LogFinding(session, host.Options.Datacenter).RunAsync(request, watches.Writer(responseStream, context), context.CancellationToken));
 
-    /// <summary>Only what is on this node: what another node asks for.</summary>
+    /// <summary>Reads only the output stored on this node. Other nodes call this when they relay output.</summary>
     public Task ReadHere(ReadLogsRequest request, IServerStreamWriter<LogLines> responseStream, ServerCallContext context) =>
         RunAsync(context, _ => HereAsync(Checked(request), request, watches.Writer(responseStream, context), context));
 
@@ -48,31 +48,53 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
         }
     });
 
-    private static InstanceId Checked(ReadLogsRequest request) =>
-        !InstanceId.TryParseWithPart(request.Instance, out var instance) ? throw Errors.Invalid($"'{request.Instance}' is no instance; write component/number, for example core/0.")
-        : request.Tail is < 0 or > MostTail ? throw Errors.Invalid($"The number of lines must be 0 to {MostTail}; 0 stands for all that is kept.")
-        : instance;
+    private static InstanceId Checked(ReadLogsRequest request)
+    {
+        if (!InstanceId.TryParseWithPart(request.Instance, out var instance))
+        {
+            throw Errors.Invalid($"'{request.Instance}' is not a valid instance; write component/number, for example core/0.");
+        }
 
-    /// <summary>What this node has of an instance's output after a position, or of a job's; nothing where it has none.</summary>
+        if (request.Tail is < 0 or > MostTail)
+        {
+            throw Errors.Invalid($"The number of lines must be 0 to {MostTail}; 0 means all stored lines.");
+        }
+
+        return instance;
+    }
+
+    /// <summary>
+    /// Reads the locally stored output of an instance or job after a position. The result is empty if this node has none.
+    /// </summary>
     public IAsyncEnumerable<LogLines> Kept(InstanceId instance, string after, CancellationToken cancel) =>
         FilesOf(instance).ReadAsync(0, follow: false, OutputPosition.TryParse(after, out var position) ? position : null, cancel);
 
     private static string CursorOf(ReadLogsRequest request) => JournalReader.IsCursor(request.After) ? request.After : "";
 
-    /// <summary>Null for none, and for one in a journal.</summary>
-    private static OutputPosition? AfterOf(ReadLogsRequest request) =>
-        OutputPosition.TryParse(request.After, out var position) ? position
-        : request.After.Length == 0 || JournalReader.IsCursor(request.After) ? null
-        : throw Errors.Invalid("That is no position in an instance's output; take one as it came, or none.");
+    /// <summary>Returns null if the request has no position, or if the position is a journal cursor.</summary>
+    private static OutputPosition? AfterOf(ReadLogsRequest request)
+    {
+        if (OutputPosition.TryParse(request.After, out var position))
+        {
+            return position;
+        }
+
+        if (request.After.Length == 0 || JournalReader.IsCursor(request.After))
+        {
+            return null;
+        }
+
+        throw Errors.Invalid("Invalid output position; pass a position exactly as it was received, or omit it.");
+    }
 
     private async Task HereAsync(InstanceId instance, ReadLogsRequest request, PatientWriter<LogLines> writer, ServerCallContext context)
     {
         if (!FilesOf(instance).Exists && AssignmentOf(instance) is null)
         {
-            throw Errors.NotFound($"There is no instance {instance}; 'pryvd component list' shows those that there are.");
+            throw Errors.NotFound($"There is no instance {instance}; 'pryvd component list' shows those that exist.");
         }
 
-        // A wrong one is refused before anything is sent.
+        // Reject an invalid position before anything is sent.
         _ = AfterOf(request);
         await context.WriteResponseHeadersAsync([]).ConfigureAwait(false);
         await CopyAsync(instance, request, writer, context).ConfigureAwait(false);
@@ -82,7 +104,7 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
 
     private Assignment? AssignmentOf(InstanceId instance) => host.RequireSession().Store.Read().State.Running.Assignments.Find(instance.Whole);
 
-    /// <summary>Each part has an output of its own.</summary>
+    /// <summary>Checks that the request names a valid part, because each part has its own output.</summary>
     private void RequirePart(InstanceId instance)
     {
         if (instance.Part == HookNames.Release && AssignmentOf(instance)?.Spec.Hooks.ContainsKey(HookNames.Release) == true)
@@ -92,7 +114,7 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
 
         if (AssignmentOf(instance)?.Spec.PartPrograms.Select(program => program.Name).ToList() is { } parts && (instance.Part.Length == 0 ? parts.Count > 0 : !parts.Contains(instance.Part)))
         {
-            throw Errors.Invalid(parts.Count == 0 ? $"{instance.Whole} has no parts; leave '/{instance.Part}' out." : $"{instance.Whole} has these parts, each with an output of its own: {string.Join(", ", parts)}. Name one, as in {instance.Whole}/{parts[0]}.");
+            throw Errors.Invalid(parts.Count == 0 ? $"{instance.Whole} has no parts; leave '/{instance.Part}' out." : $"{instance.Whole} has these parts, each with its own output: {string.Join(", ", parts)}. Name one, as in {instance.Whole}/{parts[0]}.");
         }
     }
 

@@ -5,31 +5,35 @@ using Pryvd.Model.Notices;
 
 namespace Pryvd.Api;
 
-/// <summary>What `pryvd status` says of machines that need somebody (M14).</summary>
+/// <summary>Builds the notices in `pryvd status` about machines that need an operator's attention (M14).</summary>
 internal static class MachineNotices
 {
-    /// <summary>A certificate of a node is renewed ten days before its end, so that something is wrong by then.</summary>
+    /// <summary>
+    /// Node certificates are renewed ten days before they expire, so one that expires within this time indicates a fault.
+    /// </summary>
     private static readonly TimeSpan Unrenewed = TimeSpan.FromDays(5);
 
-    /// <summary>For how long status says that a disk was an older one.</summary>
+    /// <summary>How long the status reports that a node came back with an outdated disk.</summary>
     private static readonly TimeSpan Remembered = TimeSpan.FromDays(2);
 
-    /// <summary>As many names stand in one sentence.</summary>
+    /// <summary>Maximum number of names listed in one notice.</summary>
     private const int Most = 10;
 
-    /// <param name="state">The cluster.</param>
-    /// <param name="nowMs">The cluster's time.</param>
+    /// <param name="nowMs">The cluster time.</param>
     public static IEnumerable<Notice> Of(ClusterState state, long nowMs) => Copies(state).Concat(OldDisks(state, nowMs)).Concat(Returned(state)).Concat(Needs(state, nowMs)).Concat(Certificates(state, nowMs));
 
     private static IEnumerable<Notice> Returned(ClusterState state) => state.Nodes.Living
-        .SelectMany(node => ReturnedProject.On(node).Select(project => new Notice(AlertCode.ComposeProjectRestarted, $"node/{node.Name}", $"The compose project {project.Name} runs on {node.Name} again, though a component took its place: it answers with old data, and what is written there is not in the cluster. "
-            + $"'{project.Command}' there ends it; then look for the unit, the cron line or the person that started it.")));
+        .SelectMany(node => ReturnedProject.On(node).Select(project => new Notice(AlertCode.ComposeProjectRestarted, $"node/{node.Name}", $"The compose project {project.Name} runs on {node.Name} again, although a component replaced it: it serves old data, and writes to it do not reach the cluster. "
+            + $"Stop it with '{project.Command}' on that node, then find the unit, cron line or person that started it.")));
 
     private static IEnumerable<Notice> Copies(ClusterState state) => state.Nodes.Living
         .Where(node => !node.IsSilent && DiskCopies.Of(node) is not null)
-        .Select(node => new Notice(AlertCode.MachineCloned, $"node/{node.Name}", $"A copy of the machine of {node.Name} was started at {DiskCopies.Of(node)}. It was refused and runs nothing, and {node.Name} goes on; 'pryvd status' there says how to make a new node of it."));
+        .Select(node => new Notice(AlertCode.MachineCloned, $"node/{node.Name}", $"A copy of the machine of {node.Name} was started at {DiskCopies.Of(node)}. The copy was rejected and runs nothing, and {node.Name} is not affected; 'pryvd status' on the copy shows how to make it a new node."));
 
-    /// <summary>What has newer data somewhere does not run, and is named with what does not.</summary>
+    /// <summary>
+    /// Reports instances that continue on an outdated disk. Instances with newer data elsewhere do not run, and are reported with
+    /// the other instances that are down.
+    /// </summary>
     private static IEnumerable<Notice> OldDisks(ClusterState state, long nowMs) =>
         from node in state.Nodes.Living
         let disk = node.OldDisk
@@ -37,7 +41,7 @@ internal static class MachineNotices
         let held = state.Running.Assignments.On(node.Id).Where(held => held is { HomeMade: true, Spec.KeepsData: true, Role: not InstanceRole.Follower, HomeFrom: 0 } && held.Generation < disk.Since.Value).Select(held => $"{held.Instance}").ToList()
         where held.Count > 0
         select new Notice(AlertCode.OldDisk, $"node/{node.Name}", string.Create(CultureInfo.InvariantCulture, $"{node.Name} came back {Age.Of(nowMs - state.PastMs(disk.SinceMs))} ago with its disk as it was on {DateTimeOffset.FromUnixTimeMilliseconds(disk.Ms):yyyy-MM-dd HH:mm} UTC. ")
-            + $"The cluster has no newer data of {string.Join(", ", held.Take(Most))}{(held.Count > Most ? $" and {held.Count - Most} more" : "")}, so {(held.Count == 1 ? "it goes" : "they go")} on with that. If you have newer data, stop the component and bring it into homes/{held[0]} there.");
+            + $"The cluster has no newer data of {string.Join(", ", held.Take(Most))}{(held.Count > Most ? $" and {held.Count - Most} more" : "")}, so {(held.Count == 1 ? "it continues" : "they continue")} with the old data. If you have newer data, stop the component and copy the data into homes/{held[0]} on that node.");
 
     private static IEnumerable<Notice> Needs(ClusterState state, long nowMs) => state.Nodes.Living
         .Where(node => !node.IsSilent)
@@ -85,5 +89,5 @@ internal static class MachineNotices
 
     private static IEnumerable<Notice> Certificates(ClusterState state, long nowMs) => state.Nodes.Living
         .Where(node => !node.IsSilent && node.Certificate.NotAfterMs - nowMs < Unrenewed.TotalMilliseconds)
-        .Select(node => new Notice(AlertCode.NodeCertificateExpiring, $"node/{node.Name}", $"The certificate of {node.Name} {(node.Certificate.NotAfterMs <= nowMs ? "has ended" : $"ends in {Age.Of(node.Certificate.NotAfterMs - nowMs)}")} and was not renewed; 'journalctl -u pryvd' there says why."));
+        .Select(node => new Notice(AlertCode.NodeCertificateExpiring, $"node/{node.Name}", $"The certificate of {node.Name} {(node.Certificate.NotAfterMs <= nowMs ? "has expired" : $"expires in {Age.Of(node.Certificate.NotAfterMs - nowMs)}")} and was not renewed; 'journalctl -u pryvd' on that node shows why."));
 }

@@ -23,13 +23,18 @@ internal sealed class NodeFeed() : Feed<NodeChange>(SubjectPrefix)
         return item.Kind is "node.dismissed" or "node.expired" ? Removed(view, name, item) : Changed(view, name, item);
     }
 
-    /// <summary>A later change of the node has an event of its own, further on; what is remembered for a name is no node.</summary>
+    /// <summary>
+    /// Returns null if the node changed again later, because that change has its own event. Also returns null for a commissioned
+    /// name, which is not a node yet.
+    /// </summary>
     private static NodeChange? Changed(ReadView view, string name, Model.Event item) =>
         item.Kind != "node.commissioned" && view.State.Nodes.FindLiving(name) is { } node && node.Changed == item.Position.Index
             ? new NodeChange { Node = NodeMessages.Of(view.State, node), Position = item.Position.ToString() }
             : null;
 
-    /// <summary>The name may belong to another node by now, so the one that went is looked up by the index at which it did.</summary>
+    /// <summary>
+    /// Finds the removed node by the log index of its removal, because its name may belong to another node by now.
+    /// </summary>
     private static NodeChange Removed(ReadView view, string name, Model.Event item)
     {
         var gone = view.State.Nodes.Gone.FirstOrDefault(node => node.Name == name && node.Changed == item.Position.Index);

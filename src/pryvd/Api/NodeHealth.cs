@@ -4,7 +4,10 @@ using static Grpc.Health.V1.HealthCheckResponse.Types;
 
 namespace Pryvd.Api;
 
-/// <summary>The standard health service, on the local socket and the peer port: serving while the node runs in its cluster and does not stop.</summary>
+/// <summary>
+/// The standard gRPC health service on the local socket and the peer port. Reports serving while the node is active in its
+/// cluster and not shutting down.
+/// </summary>
 internal sealed class NodeHealth
 {
     private readonly NodeHost _host;
@@ -19,7 +22,7 @@ internal sealed class NodeHealth
 
     public HealthServiceImpl Service { get; } = new();
 
-    /// <summary>From now on callers are to ask another node.</summary>
+    /// <summary>Reports not serving from now on, so that callers switch to another node.</summary>
     public void Stop()
     {
         _isStopping = true;

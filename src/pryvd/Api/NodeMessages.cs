@@ -4,7 +4,7 @@ using Pryvd.Operations;
 
 namespace Pryvd.Api;
 
-/// <summary>Nodes as the API shows them.</summary>
+/// <summary>Converts nodes to API messages.</summary>
 internal static class NodeMessages
 {
     public static Pryv.V1.Node Of(ClusterState state, Node node)
@@ -33,7 +33,9 @@ internal static class NodeMessages
         return message;
     }
 
-    /// <summary>A machine with what the cluster remembers for its name, or else with what its source says.</summary>
+    /// <summary>
+    /// Converts a discovered machine. Tags commissioned for its name take precedence over the tags from its source.
+    /// </summary>
     public static Pryv.V1.Machine Of(MachineSource source, Machine machine, ClusterState state)
     {
         var commissioned = state.Commissioned.GetValueOrDefault(machine.Name);

@@ -9,11 +9,12 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Api;
 
-/// <summary>All notices of a node that runs in its cluster: what is wrong with the cluster first, then with what it does and what runs on it.</summary>
+/// <summary>
+/// Collects all notices of an active node: cluster problems first, then problems with its operations and instances.
+/// </summary>
 internal static class NodeNotices
 {
-    /// <param name="session">The node.</param>
-    /// <param name="reply">Its status, as far as it is no notice.</param>
+    /// <param name="reply">The node's status, complete except for the notices.</param>
     public static IEnumerable<Notice> Of(ClusterSession session, StatusReply reply)
     {
         var (cluster, nowMs) = (session.Store.Read().State, session.Time.NowMs);
@@ -22,7 +23,7 @@ internal static class NodeNotices
             .Concat(DiskTrustAlerts.Of(session.Parts.Trust, cluster, new NodeId(session.NodeId), reply.Quorum))
             .Concat(reply.Quorum ? [] : RunningNotices.Leased(cluster, new NodeId(session.NodeId)))
             .Concat(session.Notices.LeftHomes is { Length: > 0 } left ? [new Notice(AlertCode.DataLeftBehind, $"node/{reply.Node}", left)] : [])
-            .Concat(session.Faults.Now.Select(fault => new Notice(AlertCode.InternalError, $"fault/{fault.Work}", $"A fault in pryvd on {reply.Node} holds up {fault.Work}: {Sentence.Of(fault.Reason)} It is tried again, and all else goes on. Please report it with what 'journalctl -u pryvd' says.")))
+            .Concat(session.Faults.Now.Select(fault => new Notice(AlertCode.InternalError, $"fault/{fault.Work}", $"An internal error in pryvd on {reply.Node} blocks {fault.Work}: {Sentence.Of(fault.Reason)} pryvd keeps retrying, and other work continues. Please report this with the output of 'journalctl -u pryvd'.")))
             .Concat(session.Notices.Refusals.Select(refusal => new Notice(AlertCode.RejectedByPeer, $"node/{NameOf(cluster, refusal.Node)}", $"Node {NameOf(cluster, refusal.Node)} refuses this node: {refusal.Reason}")));
     }
 
@@ -47,7 +48,7 @@ internal static class NodeNotices
         }
         else if (voters.Count == 2)
         {
-            yield return OfCluster(AlertCode.TwoVoters, "voters", "Two voters, as was asked for: if either is lost, nothing can be written. Add a third node or a witness.");
+            yield return OfCluster(AlertCode.TwoVoters, "voters", "The cluster has two voters, as configured: if either is lost, nothing can be written. Add a third node or a witness.");
         }
         else if (voters.ConvertAll(voter => cluster.Nodes.Find(new NodeId(voter.Node))).FindAll(node => node is { State: NodeState.Dead }) is { Count: > 0 } dead && voters.Count - dead.Count == (voters.Count / 2) + 1)
         {
@@ -56,7 +57,7 @@ internal static class NodeNotices
 
         foreach (var relieved in voters.Where(m => m.Wanted == WantedRole.Observer))
         {
-            yield return new Notice(AlertCode.VoterNotManager, $"node/{session.NameOfNode(relieved.Node)}", $"{session.NameOfNode(relieved.Node)} votes although it is no manager: no other manager can take its place.");
+            yield return new Notice(AlertCode.VoterNotManager, $"node/{session.NameOfNode(relieved.Node)}", $"{session.NameOfNode(relieved.Node)} votes although it is not a manager: no manager is available to replace it.");
         }
     }
 
@@ -64,12 +65,12 @@ internal static class NodeNotices
     {
         if (reply.Timing.RecommendedElectionMinMs > reply.Timing.ElectionMinMs)
         {
-            yield return OfCluster(AlertCode.ElectionTimeoutLow, "timing", $"Round trips and flushes have been slow for a while for an election timeout of {reply.Timing.ElectionMinMs} ms; 'pryvd var set pryvd.raft.election_ms={reply.Timing.RecommendedElectionMinMs}' avoids needless elections.");
+            yield return OfCluster(AlertCode.ElectionTimeoutLow, "timing", $"Network round trips and disk flushes have been too slow for an election timeout of {reply.Timing.ElectionMinMs} ms; 'pryvd var set pryvd.raft.election_ms={reply.Timing.RecommendedElectionMinMs}' avoids needless elections.");
         }
 
         if (reply.Upstream is { Name: "" })
         {
-            yield return new Notice(AlertCode.NoUpstream, $"node/{reply.Node}", "This observer has no upstream now: what it has grows old. It tries the members and the observers above it again and again.");
+            yield return new Notice(AlertCode.NoUpstream, $"node/{reply.Node}", "This observer has no upstream, so its state is becoming stale. It keeps retrying the members and the observers above it.");
         }
     }
 
@@ -80,19 +81,19 @@ internal static class NodeNotices
         from job in cluster.Jobs.Values
         where job.IsOpen
         let waits = job.State is JobState.Halted or JobState.Waiting
-        let needs = waits ? $"; 'pryvd job approve {job.Id}' lets it go on, 'pryvd job cancel {job.Id}' ends it" : ""
+        let needs = waits ? $"; 'pryvd job approve {job.Id}' resumes it, 'pryvd job cancel {job.Id}' cancels it" : ""
         select new Notice(waits ? AlertCode.JobWaiting : AlertCode.JobRunning, $"job/{job.Id}", Sentence.Of($"Job {job.Id} ({job.Kind}) is {job.State.Word()} at {job.Step}{(job.Message.Length > 0 ? $": {job.Message}" : "")}{needs}")) { IsPassing = !waits };
 
     private static IEnumerable<Notice> OfMessages(ClusterState cluster) => cluster.Told.Values.Where(told => told.Problem.Length > 0)
         .Select(told => new Notice(told.IsUnread ? AlertCode.ReceiverUnreadable : AlertCode.DeliveryFailed, $"receiver/{told.Receiver}", told.IsUnread
-            ? $"{told.Receiver} is told nothing: {Sentence.Of(told.Problem)} 'pryvd var set pryvd.notify.{told.Receiver}=...' sets it again."
-            : $"Messages to {told.Receiver} are not delivered, and are tried again: {Sentence.Of(told.Problem)} 'pryvd notify test {told.Receiver}' shows what the other side answers."));
+            ? $"{told.Receiver} receives no notifications: {Sentence.Of(told.Problem)} Set it again with 'pryvd var set pryvd.notify.{told.Receiver}=...'."
+            : $"Notifications to {told.Receiver} are failing and will be retried: {Sentence.Of(told.Problem)} 'pryvd notify test {told.Receiver}' shows the receiver's response."));
 
-    /// <summary>So that nobody wonders why nobody was told.</summary>
+    /// <summary>Reports active silences, so that operators know why no notifications were sent.</summary>
     private static IEnumerable<Notice> OfSilence(ClusterState cluster, long nowMs) =>
         from silence in Silence.Of(cluster.Vars, nowMs)
-        let what = silence.Key == Silence.Everything ? "" : $" of {silence.Key}"
-        select OfCluster(AlertCode.NotificationsSilenced, "silence", $"No messages{what} are sent for {Age.Of(silence.Value - nowMs)}: somebody silenced them. 'pryvd notify silence --end' ends that.") with { IsPassing = true };
+        let what = silence.Key == Silence.Everything ? "" : $" about {silence.Key}"
+        select OfCluster(AlertCode.NotificationsSilenced, "silence", $"Notifications{what} are silenced for another {Age.Of(silence.Value - nowMs)}. 'pryvd notify silence --end' turns them back on.") with { IsPassing = true };
 
     private static IEnumerable<Notice> OfBackups(ClusterState cluster)
     {
@@ -112,5 +113,13 @@ internal static class NodeNotices
         }
     }
 
-    private static string SubjectOf(string name) => name == BackupJob.Cluster ? "cluster/state" : name.StartsWith(Model.Users.UserEvent.Subject, StringComparison.Ordinal) ? name : $"instance/{name}";
+    private static string SubjectOf(string name)
+    {
+        if (name == BackupJob.Cluster)
+        {
+            return "cluster/state";
+        }
+
+        return name.StartsWith(Model.Users.UserEvent.Subject, StringComparison.Ordinal) ? name : $"instance/{name}";
+    }
 }

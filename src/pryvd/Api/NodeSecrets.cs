@@ -7,18 +7,18 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Api;
 
 /// <summary>
-/// The secrets that a node needs for its work: those that its instances use, and those of backups while it makes or fetches one. What instances use is
-/// found by configuring them as their node does, since a template may compute the names of variables.
+/// Determines which secrets a node needs: those that its instances use, and the backup secrets while it saves or fetches a
+/// backup. Instances are configured here as on their node, because a template can compute variable names.
 /// </summary>
-/// <param name="state">As the leader knows it.</param>
-/// <param name="node">The one that asks.</param>
-/// <param name="open">Opens secrets on the leader.</param>
+/// <param name="state">The leader's state.</param>
+/// <param name="node">The requesting node.</param>
+/// <param name="open">Decrypts secrets on the leader.</param>
 internal sealed class NodeSecrets(ClusterState state, Node node, Func<IReadOnlyList<ExtraVar>, CancellationToken, Task<IReadOnlyList<string>>> open)
 {
     private static readonly string[] WithBackups =
         [JobWork.Save, JobWork.Fetch, JobWork.Tidy, JobWork.UserSave, JobWork.UserFetch, JobWork.UserPut, JobWork.UserBack];
 
-    /// <exception cref="RpcException">It does not need one of them; the message names it.</exception>
+    /// <exception cref="RpcException">The node does not need one of the secrets; the message names that secret.</exception>
     public async Task RequireAsync(IEnumerable<VarName> asked, CancellationToken cancel)
     {
         var left = asked.Where(name => !IsOfBackups(name)).ToHashSet();
@@ -38,7 +38,7 @@ internal sealed class NodeSecrets(ClusterState state, Node node, Func<IReadOnlyL
         {
             throw new RpcException(new Status(
                 StatusCode.PermissionDenied,
-                $"{left.First()} is not opened for node {node.Name}: no instance there uses it, and the node has the tag operate=no. Ask on another node."));
+                $"Node {node.Name} may not read {left.First()}: no instance there uses it, and the node has the tag operate=no. Run the command on another node."));
         }
     }
 
@@ -50,7 +50,7 @@ internal sealed class NodeSecrets(ClusterState state, Node node, Func<IReadOnlyL
         await reading.ValuesAsync(cancel).ConfigureAwait(false);
         foreach (var file in reading.Order.Spec.Files)
         {
-            // Why a template fails its own node says. What it used before counts.
+            // The instance's own node reports template errors. Secrets that were used before the error still count.
             await ((Task)reading.RenderAsync(file, cancel)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancel.ThrowIfCancellationRequested();
         }

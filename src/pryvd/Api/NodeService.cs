@@ -10,7 +10,7 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Api;
 
-/// <summary>Nodes: listed, watched, and what is remembered for them.</summary>
+/// <summary>Lists, watches, commissions, tags and operates nodes.</summary>
 internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Watches watches) : Nodes.NodesBase
 {
     private const string CommissionMethod = "/pryv.v1.Nodes/CommissionNode";
@@ -19,7 +19,9 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
 
     private ClusterState State => host.RequireSession().Store.Read().State;
 
-    /// <summary>DecommissionNode takes more than one command; the duties of the leader register it.</summary>
+    /// <summary>
+    /// Registers the leader-side write handlers. DecommissionNode needs several commands, so the leader duties register it.
+    /// </summary>
     public void Register()
     {
         writes.Register<CommissionNodeRequest>(
@@ -61,7 +63,7 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
         var (view, info) = await reads.BeginAsync(request.Mode, context).ConfigureAwait(false);
         var node = view.State.Nodes.Find(request.Node)
             ?? throw Errors.NotFound(view.State.FindMachine(request.Node) is var (source, _)
-                ? $"{request.Node} is no node yet, but a machine that source {source.Name} lists. It becomes one when it joins with a token: see 'pryvd join --help'."
+                ? $"{request.Node} is not a node yet, only a machine that source {source.Name} lists. It becomes a node when it joins with a token: see 'pryvd join --help'."
                 : $"There is no node '{request.Node}'; 'pryvd node list' shows those that exist.");
         var history = view.NodeHistory(node.Id).Select(NodeMessages.Of);
         var lastCopies = CopyPolicy.LastCopiesOn(view.State, node.Id);
@@ -122,7 +124,7 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
         return new ChangeNodeTags { Node = request.Node, Set = { request.Set }, Remove = { request.Remove } };
     }
 
-    /// <summary>To drain a node is a job, once all nodes know jobs.</summary>
+    /// <summary>Builds the command for a node action. Draining runs as a job once all nodes support jobs.</summary>
     private void Operate(OperateNodeRequest request, CommandEnvelope envelope)
     {
         var state = State;
@@ -147,13 +149,13 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
         RequireName(request.Node);
         Refuse(NodeActions.All.Contains(request.Action)
             ? null
-            : $"'{Clip.To(request.Action, 32)}' is nothing that can be done with a node; it is {string.Join(", ", NodeActions.All)}.");
+            : $"'{Clip.To(request.Action, 32)}' is not a valid node action; use one of {string.Join(", ", NodeActions.All)}.");
         return new OperateNode { Node = request.Node, Action = request.Action };
     }
 
     private static void RequireName(string name) => Refuse(Names.IsName(name)
         ? null
-        : $"'{Clip.To(name, Names.MaxName)}' is no node; a name has letters, digits and ._- (at most {Names.MaxName}).");
+        : $"'{Clip.To(name, Names.MaxName)}' is not a valid node name; use letters, digits and ._- (at most {Names.MaxName}).");
 
     private static void Refuse(string? problem)
     {

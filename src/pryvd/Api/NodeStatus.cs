@@ -12,12 +12,15 @@ using Member = Pryv.Consensus.Membership.Member;
 
 namespace Pryvd.Api;
 
-/// <summary>What status says: from what this node knows, never waiting for anybody.</summary>
+/// <summary>Builds the status reply from local knowledge, without waiting for other nodes.</summary>
 internal static class NodeStatus
 {
     private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(1);
 
-    /// <summary>An upstream says once a second how fresh it is itself, and there may be a few on the way.</summary>
+    /// <summary>
+    /// Longer than for members, because each upstream reports its own age once a second and an observer may be several hops from
+    /// the leader.
+    /// </summary>
     private static readonly TimeSpan FreshHere = TimeSpan.FromSeconds(5);
 
     private static readonly int[] ElectionSteps = [500, 1_000, 2_000, 5_000, 10_000, (int)SettingRule.ElectionMs.Maximum];
@@ -32,7 +35,7 @@ internal static class NodeStatus
         return reply;
     }
 
-    /// <summary>All that people should know, however much it is.</summary>
+    /// <summary>Returns all notices, without the limit that the status reply applies.</summary>
     public static IReadOnlyList<Notice> Notices(NodeHost host) => [.. Notices(host, Facts(host))];
 
     private static IEnumerable<Notice> Notices(NodeHost host, StatusReply reply) => host.Session is not { } session ? []
@@ -91,9 +94,16 @@ internal static class NodeStatus
         reply.Backups = BackupsOf(state);
     }
 
-    private static string BackupsOf(ClusterState state) => BackupJob.Everything(state).ToList() is var all && BackupSettings.Of(state.Vars).To.Length > 0 ? Schedule.Summary(state, all)
-        : all.Count > 1 ? "NONE; 'pryvd backup setup PLACE' saves all data each night"
-        : "";
+    private static string BackupsOf(ClusterState state)
+    {
+        var all = BackupJob.Everything(state).ToList();
+        if (BackupSettings.Of(state.Vars).To.Length > 0)
+        {
+            return Schedule.Summary(state, all);
+        }
+
+        return all.Count > 1 ? "NONE; 'pryvd backup setup PLACE' saves all data each night" : "";
+    }
 
     private static IEnumerable<Model.Node> Members(ClusterState state, ClusterSession session) =>
         session.Configuration.Voters.Select(member => state.Nodes.Find(new NodeId(member.Node))).OfType<Model.Node>();
@@ -109,7 +119,7 @@ internal static class NodeStatus
         _ => "",
     };
 
-    /// <summary>Null for a member; an observer that has lost its upstream has one without a name.</summary>
+    /// <summary>Returns null for a member. For an observer that has lost its upstream, the name is empty.</summary>
     private static Upstream? UpstreamOf(ClusterSession session) => session is not ObserverSession observer
         ? null
         : new Upstream
@@ -120,7 +130,7 @@ internal static class NodeStatus
             Behind = observer.Commit - observer.Store.Applied,
         };
 
-    /// <summary>A leader checks its quorum itself; the others go by how fresh the leader's word is.</summary>
+    /// <summary>A leader checks its quorum itself. Other nodes judge by how recently they heard from the leader.</summary>
     public static bool HasQuorum(ClusterSession session) =>
         session.Leads || (session.Leader is not null && session.LeaderSilence < (session is ObserverSession ? FreshHere : Fresh));
 
@@ -143,7 +153,7 @@ internal static class NodeStatus
             Datacenter = node?.Datacenter ?? "",
             Version = node is null ? "" : CommandVersions.ReleaseOf(node),
 
-            // A member that follows a leader sends the others nothing, and would not notice that they are back.
+            // A follower sends nothing to other followers, so it would not notice that they have recovered.
             Problem = session.Leads || !HasQuorum(session) ? session.Notices.Of(member.Node) : "",
         };
     }
@@ -163,9 +173,12 @@ internal static class NodeStatus
         };
     }
 
-    /// <summary>Ten times as long as an entry takes to be on another disk, rounded up to one of a few values, so that it is the same tomorrow.</summary>
-    /// <param name="presentMs">Stays when it is enough.</param>
-    /// <param name="entryMs">A round trip and a flush, as slow as one in a hundred has been for a while.</param>
+    /// <summary>
+    /// Recommends an election timeout of ten times the replication latency, rounded up to one of a few steps so that the advice
+    /// is stable.
+    /// </summary>
+    /// <param name="presentMs">The current timeout, which is returned if it is sufficient.</param>
+    /// <param name="entryMs">The sustained 99th percentile of one round trip plus one flush.</param>
     internal static int RecommendedElection(int presentMs, double entryMs) =>
         10 * entryMs <= presentMs ? presentMs : ElectionSteps.FirstOrDefault(step => step > presentMs && step >= 10 * entryMs, ElectionSteps[^1]);
 }

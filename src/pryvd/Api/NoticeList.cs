@@ -2,7 +2,7 @@ using Pryvd.Model.Notices;
 
 namespace Pryvd.Api;
 
-/// <summary>The list as people see it: of each kind the first ones, and how many more there are.</summary>
+/// <summary>Shortens the notice list for display to the first few of each kind, followed by a count of the rest.</summary>
 internal static class NoticeList
 {
     private const int Most = 10;
@@ -11,12 +11,29 @@ internal static class NoticeList
     {
         var all = notices.DistinctBy(notice => notice.Text).ToList();
         var groups = all.GroupBy(notice => (notice.Kind, notice.IsOutage)).ToDictionary(group => group.Key, group => Chosen([.. group]));
-        return [.. all.SelectMany(notice => groups[(notice.Kind, notice.IsOutage)] is var (chosen, left) && chosen.Contains(notice)
-            ? left > 0 && notice == chosen[^1] ? [notice, notice with { Subject = "", Text = More(notice.Kind, left) }] : (Notice[])[notice]
-            : [])];
+        var shown = new List<Notice>();
+        foreach (var notice in all)
+        {
+            var (chosen, left) = groups[(notice.Kind, notice.IsOutage)];
+            if (!chosen.Contains(notice))
+            {
+                continue;
+            }
+
+            shown.Add(notice);
+            if (left > 0 && notice == chosen[^1])
+            {
+                shown.Add(notice with { Subject = "", Text = More(notice.Kind, left) });
+            }
+        }
+
+        return shown;
     }
 
-    /// <summary>The first of each component come before the second of any, so that a component with many instances hides no other.</summary>
+    /// <summary>
+    /// Takes the first notice of every component before the second of any, so that a component with many instances does not hide
+    /// the others.
+    /// </summary>
     private static (List<Notice> Chosen, int Left) Chosen(List<Notice> same)
     {
         var first = same.GroupBy(notice => notice.Topic).SelectMany(topic => topic.Index()).OrderBy(item => item.Index).Take(Most).Select(item => item.Item).ToHashSet();
@@ -25,9 +42,9 @@ internal static class NoticeList
 
     private static string More(NoticeKind kind, int count) => kind switch
     {
-        NoticeKind.Node or NoticeKind.Disk or NoticeKind.Certificate or NoticeKind.Reboot or NoticeKind.Machine => $"{count} more nodes need somebody; 'pryvd node list' shows them.",
+        NoticeKind.Node or NoticeKind.Disk or NoticeKind.Certificate or NoticeKind.Reboot or NoticeKind.Machine => $"{count} more nodes need attention; 'pryvd node list' shows them.",
         NoticeKind.Job => $"{count} more jobs are under way; 'pryvd job list' shows them.",
-        NoticeKind.Backup => $"{count} more backups are missing or failed; 'pryvd backup list' shows those that there are.",
-        _ => $"{count} more instances or components need somebody; 'pryvd component list' shows them.",
+        NoticeKind.Backup => $"{count} more backups are missing or failed; 'pryvd backup list' shows the existing backups.",
+        _ => $"{count} more instances or components need attention; 'pryvd component list' shows them.",
     };
 }

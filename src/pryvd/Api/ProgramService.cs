@@ -11,7 +11,10 @@ using Node = Pryvd.Model.Node;
 
 namespace Pryvd.Api;
 
-/// <summary>Programs that people run in instances (R17), from any node: the node of the instance runs them, and this one passes on what both sides say.</summary>
+/// <summary>
+/// Runs a user's command inside an instance (R17), from any node. The instance's node runs the process, and this node relays its
+/// input and output.
+/// </summary>
 internal sealed class ProgramService(NodeHost host, AuditLog audit) : Programs.ProgramsBase
 {
     private const int MostWords = 1_000;
@@ -20,7 +23,7 @@ internal sealed class ProgramService(NodeHost host, AuditLog audit) : Programs.P
     {
         if (!await requestStream.MoveNext(context.CancellationToken).ConfigureAwait(false) || requestStream.Current.Order is not { Command.Count: < MostWords } order)
         {
-            throw Errors.Invalid($"First comes the order for the program, with at most {MostWords} words.");
+            throw Errors.Invalid($"The first message must be the command to run, with at most {MostWords} words.");
         }
 
         var session = host.RequireSession();
@@ -35,7 +38,7 @@ internal sealed class ProgramService(NodeHost host, AuditLog audit) : Programs.P
             : RunThereAsync(session, node, (order, AuditLog.NameOf(caller)), requestStream, responseStream, context.CancellationToken)).ConfigureAwait(false);
     }
 
-    /// <summary>For the audit log.</summary>
+    /// <summary>Formats the command for the audit log.</summary>
     public static string CommandOf(ProgramOrder order) => order.Command.Count == 0 ? "a shell" : string.Join(' ', order.Command);
 
     private static (InstanceId Instance, Node Node) Find(ClusterState state, string name)
@@ -44,7 +47,7 @@ internal sealed class ProgramService(NodeHost host, AuditLog audit) : Programs.P
         var instance = meant.Found ?? throw (meant.IsUnknown ? Errors.NotFound(meant.Problem) : Errors.Invalid(meant.Problem));
         var order = state.Running.Assignments.Find(instance.Whole)!;
         return state.Nodes.Find(order.Node) is { IsGone: false } node ? (instance, node)
-            : throw Errors.Conflict($"{instance} runs nowhere: its node was taken out of the cluster, and it has no other one yet.");
+            : throw Errors.Conflict($"{instance} is not running on any node: its node was removed from the cluster, and no other node is assigned yet.");
     }
 
     private static async Task RunThereAsync(
@@ -70,11 +73,11 @@ internal sealed class ProgramService(NodeHost host, AuditLog audit) : Programs.P
         }
         catch (RpcException refused) when (refused.StatusCode == StatusCode.Unimplemented)
         {
-            throw Errors.Conflict($"Node {node.Name}, which has {order.Instance}, runs an older version that runs no programs for people. Update it first.");
+            throw Errors.Conflict($"Node {node.Name}, which has {order.Instance}, runs an older version that cannot run commands in instances. Update it first.");
         }
         catch (Exception lost) when (lost is IOException or RpcException { StatusCode: StatusCode.Unavailable } && !cancel.IsCancellationRequested)
         {
-            throw new RpcException(new Status(StatusCode.Unavailable, $"The connection to node {node.Name}, which has {order.Instance}, is not there: {(lost as RpcException)?.Status.Detail ?? lost.Message}. A program that ran there is ended."));
+            throw new RpcException(new Status(StatusCode.Unavailable, $"No connection to node {node.Name}, which has {order.Instance}: {(lost as RpcException)?.Status.Detail ?? lost.Message}. If the command was running there, it is terminated."));
         }
         finally
         {
@@ -83,7 +86,7 @@ internal sealed class ProgramService(NodeHost host, AuditLog audit) : Programs.P
         }
     }
 
-    /// <summary>When the person is gone, so is the stream.</summary>
+    /// <summary>Forwards the user's input. Cancels the remote stream if the user disconnects.</summary>
     private static async Task SendAsync(IAsyncStreamReader<ProgramInput> from, IClientStreamWriter<StreamPiece> to, CancellationTokenSource life)
     {
         try

@@ -9,7 +9,7 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Api;
 
-/// <summary>The consensus group itself, for operators.</summary>
+/// <summary>Lets operators inspect and manage the Raft group.</summary>
 internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.Raft.RaftBase
 {
     private static readonly TimeSpan TransferPatience = TimeSpan.FromSeconds(5);
@@ -46,15 +46,15 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
     public override Task<RecoverReply> Recover(RecoverRequest request, ServerCallContext context) => host.ChangeAsync(async () =>
     {
         var session = (host.Session ?? throw Errors.NotInCluster()) as MemberSession
-            ?? throw Errors.Conflict("This node is an observer and has no log to go on with; recover on a voter, see 'pryvd raft peers'.");
+            ?? throw Errors.Conflict("This node is an observer and has no log to recover from; recover on a voter, see 'pryvd raft peers'.");
         if (host.Standing != NodeStanding.Running)
         {
-            throw Errors.Conflict($"This node must not go on from what it has: {host.Problem}");
+            throw Errors.Conflict($"This node's state cannot be used for recovery: {host.Problem}");
         }
 
         if (!await RecoverFlow.IsLeaderlessAsync(session, context.CancellationToken).ConfigureAwait(false))
         {
-            throw Errors.Conflict("The cluster has a leader that this node hears; there is nothing to recover.");
+            throw Errors.Conflict("The cluster has a leader that this node can reach; there is nothing to recover.");
         }
 
         await RecoverFlow.RequireAloneAsync(session, context.CancellationToken).ConfigureAwait(false);
@@ -63,7 +63,7 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
         if (request.Confirm)
         {
             await RecoverFlow.RunAsync(host, session).ConfigureAwait(false);
-            plan.Message = $"Epoch {plan.Epoch} has begun with this node alone. Let the others rejoin: on each, stop pryvd, move its log and state away, keep its identity, start pryvd.";
+            plan.Message = $"Epoch {plan.Epoch} has started with only this node. Let the others rejoin: on each, stop pryvd, move its log and state away, keep its identity, start pryvd.";
         }
 
         return plan;
@@ -89,7 +89,7 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
 
         var now = session.Runner.Status.Leader;
         return now == session.LogIdentity.Member
-            ? throw Errors.Conflict("The other voter did not take leadership over in time; this node leads on.")
+            ? throw Errors.Conflict("The other voter did not take over leadership in time; this node remains the leader.")
             : new TransferReply { Leader = session.NameOf(now) };
     }
 
@@ -100,9 +100,9 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
             return MemberId.None;
         }
 
-        var node = session.Store.Read().State.Nodes.Find(name) ?? throw Errors.NotFound($"The cluster knows no node {name}; see 'pryvd node list'.");
+        var node = session.Store.Read().State.Nodes.Find(name) ?? throw Errors.NotFound($"The cluster has no node {name}; see 'pryvd node list'.");
         return session.Runner.Status.Configuration.IsVoter(node.Member) && node.Member != session.LogIdentity.Member
             ? node.Member
-            : throw Errors.Conflict($"Node {name} leads already or is no voter; see 'pryvd raft peers'.");
+            : throw Errors.Conflict($"Node {name} is already the leader or is not a voter; see 'pryvd raft peers'.");
     }
 }

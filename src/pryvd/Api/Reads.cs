@@ -8,13 +8,16 @@ using Pryvd.Store;
 
 namespace Pryvd.Api;
 
-/// <summary>Reads from this node's own state: linearizable after a confirmation by the leader, or as stale as they say.</summary>
+/// <summary>
+/// Serves reads from this node's local state: linearizable after the leader confirms the read index, or stale with a reported
+/// age.
+/// </summary>
 public sealed class Reads(NodeHost host)
 {
     private static readonly TimeSpan DefaultPatience = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>The state to answer from and what the answer rests on.</summary>
+    /// <summary>Returns the state to answer from, with its applied index and age.</summary>
     public async Task<(ReadView View, ReadInfo Info)> BeginAsync(ReadMode? mode, ServerCallContext context)
     {
         if (mode?.Stale == true)
@@ -27,15 +30,15 @@ public sealed class Reads(NodeHost host)
         await ConfirmAsync(session, context).ConfigureAwait(false);
         if (host.Session != session)
         {
-            // What was confirmed is not what is read now: a state that was begun anew may know less.
-            throw Errors.NoLeader("This node began anew while it was read");
+            // The confirmation applies to the previous session. The state of the new session may be older.
+            throw Errors.NoLeader("This node restarted its cluster session during the read");
         }
 
         var view = session.Store.Read();
         return (view, InfoOf(view, false));
     }
 
-    /// <summary>Waits until what is applied here is at least as new as every write acknowledged before the call.</summary>
+    /// <summary>Waits until this node has applied every write that was acknowledged before the call.</summary>
     public static async Task ConfirmAsync(ClusterSession session, ServerCallContext context)
     {
         var giveUp = Deadline.Of(context.Deadline, 2 * Pause, DefaultPatience);

@@ -4,7 +4,7 @@ using Pryvd.Membership;
 
 namespace Pryvd.Api;
 
-/// <summary>Receivers of messages. The leader answers, which sends them.</summary>
+/// <summary>Manages notification receivers. Calls are forwarded to the leader, which sends the notifications.</summary>
 internal sealed class ReceiverService(NodeHost host, LeaderCalls leader) : Receivers.ReceiversBase
 {
     public override Task<ListReceiversReply> ListReceivers(ListReceiversRequest request, ServerCallContext context) => AskAsync<ListReceiversReply>(request, context);

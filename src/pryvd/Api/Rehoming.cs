@@ -9,21 +9,27 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Api;
 
-/// <summary>Before an instance that lost its data gets some again, it needs a node that is there: the one that is asked for, or the best one (S7).</summary>
+/// <summary>
+/// Assigns an instance that lost its data to an active node, either the requested one or the best available, before its data is
+/// restored (S7).
+/// </summary>
 internal sealed class Rehoming(NodeHost host, LeaderCalls leader)
 {
     private const string MoveMethod = "/pryv.v1.Jobs/MoveInstance";
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Margin = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Returns when the instance is on a node that is there. Nothing happens where it is already, or where it has its data and nobody asks for another node.</summary>
-    /// <param name="instance">The copy that takes writes.</param>
-    /// <param name="to">Name of the node; empty for the best one.</param>
-    /// <param name="cause">For the history.</param>
-    /// <param name="mayLeave">Whether that node may be outside of the place in which the instance stays.</param>
-    /// <param name="context">The call that needs it.</param>
-    /// <returns>Whether it has another node now.</returns>
-    /// <exception cref="RpcException">There is no such node, it has its data elsewhere, or no node can take it.</exception>
+    /// <summary>
+    /// Returns once the instance is assigned to an active node. Does nothing if it is already on the requested node, or if its
+    /// home exists and no node was requested.
+    /// </summary>
+    /// <param name="instance">The copy that accepts writes.</param>
+    /// <param name="to">Name of the target node, or empty for the best available.</param>
+    /// <param name="cause">The reason recorded in the history.</param>
+    /// <param name="mayLeave">Whether the target node may be outside the location to which the instance is bound.</param>
+    /// <returns>True if the instance was assigned to a different node.</returns>
+    /// <exception cref="RpcException">The node does not exist, the instance has its data on another node, or no node can take the
+    /// instance.</exception>
     public async Task<bool> EnsureAsync(InstanceId instance, string to, string cause, bool mayLeave, ServerCallContext context)
     {
         if (!IsNeeded(host.RequireSession().Store.Read().State, instance, to))
@@ -38,12 +44,13 @@ internal sealed class Rehoming(NodeHost host, LeaderCalls leader)
         return true;
     }
 
-    /// <exception cref="RpcException">It cannot be.</exception>
+    /// <exception cref="RpcException">The target node does not exist, or the instance still has its data on another
+    /// node.</exception>
     internal static bool IsNeeded(ClusterState state, InstanceId instance, string to)
     {
         if (to.Length > 0 && state.Nodes.FindLiving(to) is null)
         {
-            throw Errors.NotFound($"There is no node '{Clip.To(to, Names.MaxName)}'; 'pryvd node list' shows those that there are.");
+            throw Errors.NotFound($"There is no node '{Clip.To(to, Names.MaxName)}'; 'pryvd node list' shows those that exist.");
         }
 
         if (state.Running.Assignments.Find(instance) is not { } held || (to.Length > 0 && state.Nodes.FindLiving(to)!.Id == held.Node))
@@ -83,7 +90,7 @@ internal sealed class Rehoming(NodeHost host, LeaderCalls leader)
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            throw Errors.Conflict($"Job {job} still looks for a node: {Sentence.Of(store.Read().State.Jobs.GetValueOrDefault(job)?.Message ?? "")} 'pryvd job watch {job}' follows it; give the command again when it has ended.");
+            throw Errors.Conflict($"Job {job} is still looking for a node: {Sentence.Of(store.Read().State.Jobs.GetValueOrDefault(job)?.Message ?? "")} Follow it with 'pryvd job watch {job}', and run the command again when it has finished.");
         }
     }
 }

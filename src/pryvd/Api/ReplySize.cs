@@ -3,19 +3,17 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Api;
 
-/// <summary>Keeps replies within what every gRPC client takes by default.</summary>
+/// <summary>Keeps replies within the default message size limit of gRPC clients.</summary>
 internal static class ReplySize
 {
-    /// <summary>Four MiB, less what surrounds the items.</summary>
+    /// <summary>4 MiB, minus a margin for the other fields of the reply.</summary>
     public const int MaxBytes = (4 << 20) - (64 << 10);
 
-    // Tag and length of one item.
+    // Bytes for the protobuf tag and length prefix of one item.
     private const int ItemOverhead = 8;
 
-    /// <summary>The first items that fit together into one reply; at least one, if there is any.</summary>
-    /// <param name="items">The items.</param>
-    /// <param name="bytesOf">The size of one.</param>
-    /// <param name="taken">What the reply has already.</param>
+    /// <summary>Returns the leading items that fit into one reply. The first item is always included.</summary>
+    /// <param name="taken">Bytes that the reply already contains.</param>
     public static List<T> Fitting<T>(IEnumerable<T> items, Func<T, int> bytesOf, long taken = 0)
     {
         var fitting = new List<T>();
@@ -34,7 +32,7 @@ internal static class ReplySize
         return fitting;
     }
 
-    /// <summary>Refuses a reply that cannot be given in pieces.</summary>
+    /// <summary>Throws if a reply that cannot be paged is too large.</summary>
     public static void Require(long bytes, string what, string advice)
     {
         if (bytes > MaxBytes)
@@ -44,12 +42,12 @@ internal static class ReplySize
         }
     }
 
-    /// <summary>How many items a page is to have.</summary>
+    /// <summary>Validates a requested page size. Zero selects the default.</summary>
     public static int Limit(int asked, int otherwise, int most, string field) => asked switch
     {
         0 => otherwise,
         < 0 => throw Errors.Invalid($"{field} is {asked}; give a number from 1 to {most}, or none."),
-        _ when asked > most => throw Errors.Invalid($"{field} is {asked}, at most {most} are given at a time; ask for the rest after them."),
+        _ when asked > most => throw Errors.Invalid($"{field} is {asked}, but at most {most} are returned at a time; request the rest in further calls."),
         _ => asked,
     };
 }

@@ -4,13 +4,18 @@ using Pryvd.Membership;
 
 namespace Pryvd.Api;
 
-/// <summary>Adds to answers of this node what nodes tell the leader alone: how often instances were restarted, and how old their standbys are.</summary>
+/// <summary>
+/// Adds information that nodes report only to the leader to this node's replies: restart counts and the age of standbys.
+/// </summary>
 internal sealed class RestartCounts(NodeHost host, LeaderCalls leader)
 {
     private const string Method = "/pryv.v1.Components/GetRestarts";
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
-    /// <summary>Nothing for a stale answer, or where the leader does not say it: the rest of the answer does not depend on it.</summary>
+    /// <summary>
+    /// Returns an empty reply for a stale read or if the leader does not respond, because the rest of the reply does not depend
+    /// on it.
+    /// </summary>
     public async Task<GetRestartsReply> ReadAsync(ReadInfo info, ServerCallContext context)
     {
         if (info.Stale)
@@ -26,7 +31,7 @@ internal sealed class RestartCounts(NodeHost host, LeaderCalls leader)
         }
         catch (RpcException) when (!context.CancellationToken.IsCancellationRequested)
         {
-            // The leader has changed, or is of a release that does not know the call.
+            // The leader has changed, or runs a release that does not support the call.
             return new GetRestartsReply();
         }
     }

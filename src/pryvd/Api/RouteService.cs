@@ -10,10 +10,10 @@ using Route = Pryvd.Model.Components.Route;
 
 namespace Pryvd.Api;
 
-/// <summary>Which healthy instance answers for a host name, from this node's own state: it answers without a leader (T1).</summary>
+/// <summary>Maps host names to healthy instances. Reads the local state, so it works without a leader (T1).</summary>
 internal sealed class RouteService(NodeHost host, Watches watches) : Routes.RoutesBase
 {
-    /// <summary>Nodes with proxies that one call asks.</summary>
+    /// <summary>Maximum number of proxy nodes that one call queries.</summary>
     private const int MostProxies = 100;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
@@ -22,7 +22,7 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
     {
         var view = host.RequireStore().Read();
         var reply = Reply(view, RouteTable.Of(view.State));
-        ReplySize.Require(reply.CalculateSize(), "The table of routes", "follow it with WatchRoutes through a client that takes more");
+        ReplySize.Require(reply.CalculateSize(), "The table of routes", "use WatchRoutes with a client that accepts larger messages");
         return Task.FromResult(reply);
     }
 
@@ -83,7 +83,7 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
         }
     }
 
-    /// <summary>Whether all is the same that the table is made of.</summary>
+    /// <summary>Returns whether the inputs of the route table are unchanged.</summary>
     private static bool IsSame(ClusterState before, ClusterState after) =>
         ReferenceEquals(before.Running, after.Running) && ReferenceEquals(before.Nodes, after.Nodes);
 

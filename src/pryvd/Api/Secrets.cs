@@ -12,23 +12,37 @@ using Actor = Pryvd.Model.Actor;
 
 namespace Pryvd.Api;
 
-/// <summary>Seals secrets before they are proposed, and shows them to those who ask. On the leader it opens them for nodes without custody.</summary>
+/// <summary>
+/// Encrypts secrets before they are proposed and reveals them on request. On the leader, also decrypts them for nodes that do not
+/// hold the cluster keys.
+/// </summary>
 internal sealed class Secrets(NodeHost host, LeaderCalls leader, AuditLog audit)
 {
     private readonly SecretOpening _opening = new(host, leader);
 
     public void Register() => leader.Register<OpenSecretsRequest, OpenSecretsReply>(SecretOpening.Method, OpenForNodeAsync);
 
-    /// <summary>On the leader: a write as it is proposed. What was a secret stays one, unless the request wants it readable.</summary>
-    public VarWrite Sealed(VarWrite write, VarAssignment asked) =>
-        asked.Secret || ReceiverSetting.IsKey(write.Key) ? SealedWrites.Seal(host, write) : asked.Plain ? write : SealedWrites.Keep(host, host.RequireStore().Read(), write);
+    /// <summary>Prepares a write for proposal on the leader. An existing secret stays encrypted unless the request asks for plain text.</summary>
+    public VarWrite Sealed(VarWrite write, VarAssignment asked)
+    {
+        if (asked.Secret || ReceiverSetting.IsKey(write.Key))
+        {
+            return SealedWrites.Seal(host, write);
+        }
 
-    /// <summary>The value of a version as JSON, for a write that nobody sees.</summary>
+        return asked.Plain ? write : SealedWrites.Keep(host, host.RequireStore().Read(), write);
+    }
+
+    /// <summary>
+    /// Returns the decrypted JSON value of a version, for use in a write. The value is not shown to the caller.
+    /// </summary>
     public async Task<string> OpenAsync(ExtraVar item, ServerCallContext context) => !item.IsSecret
         ? item.Json
         : (await _opening.OpenAsync([item], Caller.Of(context, host.RequireSession().NodeName), context.Deadline, context.CancellationToken).ConfigureAwait(false))[0];
 
-    /// <summary>The variables as messages; secrets in the clear only if that was asked for, which is put on record.</summary>
+    /// <summary>
+    /// Converts variables to API messages. Secrets are revealed only on request, and each reveal is written to the audit log.
+    /// </summary>
     public async Task<IReadOnlyList<Var>> ShowAsync(IReadOnlyList<ExtraVar> items, bool reveal, ServerCallContext context)
     {
         var messages = items.Select(VarMessages.Of).ToList();
@@ -50,13 +64,13 @@ internal sealed class Secrets(NodeHost host, LeaderCalls leader, AuditLog audit)
         return messages;
     }
 
-    /// <summary>On the leader. The actor's node is the one whose certificate the call came with.</summary>
+    /// <summary>Runs on the leader. The actor's node is taken from the certificate of the call.</summary>
     private async Task<OpenSecretsReply> OpenForNodeAsync(OpenSecretsRequest request, Actor actor, CancellationToken cancel)
     {
         var session = host.RequireSession();
         var state = session.Store.Read().State;
         var node = state.Nodes.FindLiving(actor.Node)
-            ?? throw Errors.NotFound($"There is no node {actor.Node} to open secrets for.");
+            ?? throw Errors.NotFound($"Cannot decrypt secrets for node {actor.Node}: the node does not exist.");
         if (!node.MayOperate())
         {
             await new NodeSecrets(state, node, OpenHereAsync).RequireAsync(request.Vars.Select(item => VarRequests.Name(item.Scope, item.Key)), cancel).ConfigureAwait(false);

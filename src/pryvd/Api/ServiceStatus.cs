@@ -5,7 +5,7 @@ using Pryvd.Store;
 
 namespace Pryvd.Api;
 
-/// <summary>Keeps what `systemctl status` says of this node up to date: its role, its cluster and who leads.</summary>
+/// <summary>Keeps the status line in `systemctl status` up to date with this node's role, cluster and leader.</summary>
 internal sealed class ServiceStatus : IAsyncDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
@@ -24,10 +24,10 @@ internal sealed class ServiceStatus : IAsyncDisposable
         _running = systemd.IsEnabled ? FollowAsync() : Task.CompletedTask;
     }
 
-    /// <summary>Says that the node is ready, and from then on how it stands.</summary>
+    /// <summary>Notifies systemd that the node is ready, and starts updating the status line.</summary>
     public static ServiceStatus Begin(ServiceManager systemd, Func<string> status, TimeProvider clock) => new(systemd, status, clock);
 
-    /// <summary>One line: never waits for anybody.</summary>
+    /// <summary>Returns the status line. Never blocks.</summary>
     public static string Of(NodeHost host)
     {
         try
@@ -35,13 +35,13 @@ internal sealed class ServiceStatus : IAsyncDisposable
             return (host.Standing, host.Session) switch
             {
                 (NodeStanding.Running, { } session) => Running(session),
-                (NodeStanding.New, _) => "In no cluster: pryvd init makes one, pryvd join joins one" + Because(host),
+                (NodeStanding.New, _) => "Not in a cluster: pryvd init creates one, pryvd join joins one" + Because(host),
                 (var standing, _) => standing + Because(host),
             };
         }
         catch (StoreException closed)
         {
-            // The daemon ends, by itself or because it was asked to; why it does is said there.
+            // The daemon is shutting down, after a fault or on request. The shutdown code reports the reason.
             return $"Ending ({closed.Message})";
         }
     }

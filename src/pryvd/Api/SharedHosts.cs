@@ -2,11 +2,13 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Api;
 
-/// <summary>Host names that several components have. Each then gets a part of the other's requests, which is seldom meant.</summary>
+/// <summary>
+/// Warns about host names that several components use. The components then share the requests, which is rarely intended.
+/// </summary>
 internal static class SharedHosts
 {
-    /// <param name="wished">The components as they would be.</param>
-    /// <param name="specs">Those that are asked about.</param>
+    /// <param name="wished">The components as they would be after the change.</param>
+    /// <param name="specs">The specs to check.</param>
     public static IEnumerable<string> Of(ComponentTables wished, IReadOnlyList<ComponentSpec> specs) =>
         from host in specs.SelectMany(spec => spec.Routes).Select(route => route.Host + route.Path).Distinct(StringComparer.OrdinalIgnoreCase)
         let names = wished.Components.Values.Where(component => !component.Deleting && component.Spec.Routes.Any(route => (route.Host + route.Path).Equals(host, StringComparison.OrdinalIgnoreCase)))

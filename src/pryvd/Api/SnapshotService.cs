@@ -8,12 +8,12 @@ using Pryvd.Store;
 
 namespace Pryvd.Api;
 
-/// <summary>Consistent copies of the replicated state, as streams.</summary>
+/// <summary>Streams consistent snapshots of the replicated state.</summary>
 internal sealed class SnapshotService(NodeHost host, WatchLimits limits) : Snapshots.SnapshotsBase
 {
     private const int ChunkBytes = 256 << 10;
 
-    // Each is a file as large as the state.
+    // Limited because each snapshot needs a temporary file as large as the state.
     private const int AtOnce = 2;
 
     private int _count;
@@ -40,7 +40,9 @@ internal sealed class SnapshotService(NodeHost host, WatchLimits limits) : Snaps
         }
     }
 
-    /// <summary>The copy, which is gone from the disk when it is closed, or when the process dies.</summary>
+    /// <summary>
+    /// Writes a snapshot to an unlinked file, whose space is freed when the stream is closed or the process dies.
+    /// </summary>
     private async Task<FileStream> TakeAsync(ClusterSession session, CancellationToken cancel)
     {
         var path = Path.Combine(host.Folder.SnapshotsPath, $"save-{Guid.NewGuid():N}.db");

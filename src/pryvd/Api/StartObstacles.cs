@@ -3,16 +3,17 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Api;
 
-/// <summary>What keeps running instances from starting again. A restart would only end them, so it is refused.</summary>
+/// <summary>
+/// Finds reasons why running instances could not start again. A restart would only stop them, so it is rejected.
+/// </summary>
 internal static class StartObstacles
 {
-    /// <param name="state">As new as every write that was acknowledged: a node says only later that it misses something.</param>
-    /// <param name="component">Its name.</param>
-    /// <param name="numbers">Of its instances; none for all.</param>
-    /// <returns>A sentence; null when there is nothing.</returns>
+    /// <param name="state">Must include every acknowledged write, because a node reports a missing variable only later.</param>
+    /// <param name="numbers">The instance numbers, or empty for all.</param>
+    /// <returns>An error message, or null if the instances can restart.</returns>
     public static string? Of(ClusterState state, string component, IReadOnlyCollection<int> numbers) => state.Running.Assignments.Of(component)
         .Where(held => held.Wanted && (numbers.Count == 0 || numbers.Contains(held.Instance.Number)) && state.Running.StatusOf(held) is { State: InstanceState.Healthy or InstanceState.Unhealthy or InstanceState.Starting })
-        .Select(held => Of(state, held) is { } problem ? $"{held.Instance} could not be started again, so nothing is restarted: {problem}" : null)
+        .Select(held => Of(state, held) is { } problem ? $"{held.Instance} would fail to start again, so nothing is restarted: {problem}" : null)
         .FirstOrDefault(problem => problem is not null);
 
     private static string? Of(ClusterState state, Assignment held) => Unset(state, held)

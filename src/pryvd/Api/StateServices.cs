@@ -6,7 +6,9 @@ using Pryvd.Membership;
 
 namespace Pryvd.Api;
 
-/// <summary>The services on the replicated state: tokens, nodes, variables, events, snapshots, components, routes, figures, output, programs, jobs, users, backups, receivers of messages; and the audit log around all calls of the socket.</summary>
+/// <summary>
+/// Creates and registers the gRPC services that work on the replicated state, and the audit log for the local socket.
+/// </summary>
 internal sealed class StateServices
 {
     private readonly TokenService _tokens;
@@ -49,10 +51,10 @@ internal sealed class StateServices
         _receivers = new ReceiverService(host, leader);
     }
 
-    /// <summary>Belongs around all calls of the local socket.</summary>
+    /// <summary>The interceptor that must wrap all calls on the local socket.</summary>
     public AuditLog Audit { get; }
 
-    /// <summary>Makes known what the leader does for the writes.</summary>
+    /// <summary>Registers the leader-side handlers for writes.</summary>
     public void Register()
     {
         _tokens.Register();

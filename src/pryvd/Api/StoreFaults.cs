@@ -3,11 +3,14 @@ using Pryvd.Store;
 
 namespace Pryvd.Api;
 
-/// <summary>A node whose state has failed is about to end: its callers are to ask another one, and not to take it for an error of their own.</summary>
+/// <summary>
+/// Maps state store failures to Unavailable. The node is about to exit, so callers should try another node rather than treat the
+/// error as their own.
+/// </summary>
 internal static class StoreFaults
 {
-    /// <summary>Null for all other failures.</summary>
+    /// <summary>Returns null for any other kind of failure.</summary>
     public static RpcException? Of(Exception failure) => failure is StoreException fault
-        ? new RpcException(new Status(StatusCode.Unavailable, $"This node stops, ask another one: {fault.Message}"))
+        ? new RpcException(new Status(StatusCode.Unavailable, $"This node is shutting down; use another node: {fault.Message}"))
         : null;
 }

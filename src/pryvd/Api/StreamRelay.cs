@@ -7,7 +7,10 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Api;
 
-/// <summary>Joins a program on this machine with one that another node starts. Only for root: the other node gives what it has to this one, not to anybody here.</summary>
+/// <summary>
+/// Connects a local process to a process that another node starts. Restricted to root, because the other node entrusts its data
+/// to this node and not to every local user.
+/// </summary>
 internal sealed class StreamRelay(NodeHost host, AuditLog audit) : ProgramStreams.ProgramStreamsBase
 {
     public override async Task Join(IAsyncStreamReader<StreamPiece> requestStream, IServerStreamWriter<StreamPiece> responseStream, ServerCallContext context)
@@ -15,12 +18,12 @@ internal sealed class StreamRelay(NodeHost host, AuditLog audit) : ProgramStream
         var session = host.RequireSession();
         if (Caller.Of(context, session.NodeName).Uid is not 0 and var uid && uid != Hosting.Libc.EffectiveUser())
         {
-            throw new RpcException(new Status(StatusCode.PermissionDenied, "Only root may join programs of other nodes."));
+            throw new RpcException(new Status(StatusCode.PermissionDenied, "Only root may connect to processes on other nodes."));
         }
 
         if (!await requestStream.MoveNext(context.CancellationToken).ConfigureAwait(false) || requestStream.Current.Opening is not { } opening)
         {
-            throw Errors.Invalid("A stream begins with what is wanted.");
+            throw Errors.Invalid("The first message of a stream must be the opening request.");
         }
 
         var node = session.Store.Read().State.Nodes.FindLiving(opening.Node) ?? throw Errors.NotFound($"There is no node '{Clip.To(opening.Node, Names.MaxName)}'.");

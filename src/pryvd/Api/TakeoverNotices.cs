@@ -5,11 +5,13 @@ using Pryvd.Planning;
 
 namespace Pryvd.Api;
 
-/// <summary>Instances that take no writes because nobody takes over: another copy may know more than those that run.</summary>
+/// <summary>
+/// Reports instances that accept no writes because failover is blocked: an unavailable copy may have newer data than the running
+/// ones.
+/// </summary>
 internal static class TakeoverNotices
 {
-    /// <param name="state">As this node has it.</param>
-    /// <param name="nowMs">The cluster's time.</param>
+    /// <param name="nowMs">The cluster time.</param>
     public static IEnumerable<Notice> Of(ClusterState state, long nowMs) =>
         from held in state.Running.Assignments.All
         where held is { Role: InstanceRole.Primary, Wanted: true, AwaitingMs: > 0 }
@@ -17,7 +19,7 @@ internal static class TakeoverNotices
         where text is not null
         select new Notice(AlertCode.FailoverBlocked, $"instance/{held.Instance.First}", text);
 
-    /// <summary>Null where nothing is waited for.</summary>
+    /// <summary>Returns null if the instance is not waiting for another copy.</summary>
     public static string? Of(ClusterState state, Assignment primary, long nowMs)
     {
         if (Succession.AwaitedSince(state, primary) is not { } since)
@@ -33,7 +35,13 @@ internal static class TakeoverNotices
                 : $"'pryvd component switchover {primary.Instance.First} --accept-loss' lets {heir.Instance} take over and loses {Loss(state, heir, nowMs)}; 'pryvd component explain {primary.Instance}' says more.");
     }
 
-    private static string Loss(ClusterState state, Assignment heir, long nowMs) => heir.InSync ? "those writes"
-        : heir.SyncMs == 0 ? "all that it has not copied yet"
-        : $"what was written since it fell behind, {Age.Of(nowMs - state.PastMs(heir.SyncMs))} ago";
+    private static string Loss(ClusterState state, Assignment heir, long nowMs)
+    {
+        if (heir.InSync)
+        {
+            return "those writes";
+        }
+
+        return heir.SyncMs == 0 ? "all that it has not copied yet" : $"what was written since it fell behind, {Age.Of(nowMs - state.PastMs(heir.SyncMs))} ago";
+    }
 }

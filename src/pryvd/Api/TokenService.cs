@@ -12,7 +12,10 @@ using Actor = Pryvd.Model.Actor;
 
 namespace Pryvd.Api;
 
-/// <summary>Join tokens: made, listed and revoked. The secret leaves the leader once, in the answer; the cluster keeps its hash.</summary>
+/// <summary>
+/// Creates, lists and revokes join tokens. The secret leaves the leader only once, in the reply; the cluster stores only its
+/// hash.
+/// </summary>
 internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads reads, Writes writes) : Tokens.TokensBase
 {
     private const string CreateMethod = "/pryv.v1.Tokens/CreateToken";
@@ -46,9 +49,9 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
     public override Task<WriteReply> RevokeToken(RevokeTokenRequest request, ServerCallContext context) =>
         Names.IsName(request.Id)
             ? writes.SendAsync<WriteReply>(request, "token/" + request.Id, context)
-            : throw Errors.Invalid($"'{Clip.To(request.Id, Names.MaxName)}' is no id of a token; 'pryvd token list' shows those that exist.");
+            : throw Errors.Invalid($"'{Clip.To(request.Id, Names.MaxName)}' is not a valid token id; 'pryvd token list' shows those that exist.");
 
-    /// <summary>On the leader. A retry of the same request makes the same token, and finds it recorded already.</summary>
+    /// <summary>Runs on the leader. A retry of the same request derives the same token and finds it already recorded.</summary>
     private async Task<CreateTokenReply> CreateAsync(CreateTokenRequest request, Actor actor, CancellationToken cancel)
     {
         var session = host.RequireSession();
@@ -72,12 +75,14 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
         return JoinToken.Derive(AuthorityFingerprint.Of(session.Identity.Authority), custody.SealingKey, requestId);
     }
 
-    /// <summary>As recorded: a retry gets the role and the end of life that the first try was given.</summary>
+    /// <summary>
+    /// Builds the reply from the recorded token, so that a retry gets the role and expiry of the first attempt.
+    /// </summary>
     private CreateTokenReply Reply(JoinToken token, ClusterSession session)
     {
         if (session.Store.Read().State.Tokens.GetValueOrDefault(token.Id) is not { } recorded || !token.Matches(recorded.Hash.Span))
         {
-            throw Errors.Conflict("The request id belongs to another request, or its token is forgotten already; ask again with a new request id.");
+            throw Errors.Conflict("The request id belongs to another request, or its token has already been deleted; try again with a new request id.");
         }
 
         return new CreateTokenReply
@@ -98,7 +103,7 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
     {
         0 => TimeSpan.FromSeconds(DefaultLifeSeconds),
         >= ShortestLifeSeconds and <= LongestLifeSeconds => TimeSpan.FromSeconds(request.TtlSeconds),
-        _ => throw Errors.Invalid($"A token cannot live for {request.TtlSeconds} s; choose from one second to 30 days."),
+        _ => throw Errors.Invalid($"A token lifetime of {request.TtlSeconds} s is not allowed; choose from one second to 30 days."),
     };
 
     private static TokenInfo Message(Token token, long nowMs) => new()

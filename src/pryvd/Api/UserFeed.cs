@@ -6,15 +6,15 @@ using Pryvd.Store;
 
 namespace Pryvd.Api;
 
-/// <summary>Users. There may be a million, so they are read in pages.</summary>
-/// <param name="component">Empty for all components.</param>
+/// <summary>Streams user changes. Users are read in pages, because there may be a million.</summary>
+/// <param name="component">The component to watch, or empty for all.</param>
 internal sealed class UserFeed(StoredUsers users, string component) : Feed<UserChange>(UserEvent.Subject + component)
 {
     private const int PageSize = 1_000;
 
     protected override string PositionOf(UserChange message) => message.Position;
 
-    /// <summary>Users that change meanwhile are told as they have become, and their events follow.</summary>
+    /// <summary>A user that changes during the listing is sent in its new state, and its events follow afterwards.</summary>
     protected override IEnumerable<UserChange> Now(ReadView view)
     {
         var last = "";
@@ -45,7 +45,7 @@ internal sealed class UserFeed(StoredUsers users, string component) : Feed<UserC
         }
     }
 
-    /// <summary>A later change of a user has an event of its own, further on.</summary>
+    /// <summary>Skips users that changed again later, because that change has its own event.</summary>
     private IEnumerable<UserChange> Of(Model.Event item)
     {
         var isThere = !item.NewValue.IsEmpty;

@@ -6,13 +6,13 @@ using User = Pryvd.Model.Users.User;
 
 namespace Pryvd.Api;
 
-/// <summary>Users as the API shows them.</summary>
+/// <summary>Converts users to API messages.</summary>
 internal static class UserMessages
 {
     public static Pryv.V1.User Of(User user) =>
         new() { Name = user.Name, Component = user.Component, Instance = user.Instance.ToString(), ChangedIndex = user.Changed.Value };
 
-    /// <summary>With the datacenter that has the data.</summary>
+    /// <summary>Converts a user, including the datacenter that holds the user's data.</summary>
     public static Pryv.V1.User Of(ClusterState state, User user)
     {
         var message = Of(user);
@@ -20,7 +20,7 @@ internal static class UserMessages
         return message;
     }
 
-    /// <summary>With all that a program needs to reach the user's data.</summary>
+    /// <summary>Returns the node, address and ports that a client needs to reach the user's data.</summary>
     public static UserHome Home(ClusterState state, User user)
     {
         var home = At(state, user, user.Instance);

@@ -16,7 +16,10 @@ using UserChange = Pryv.V1.UserChange;
 
 namespace Pryvd.Api;
 
-/// <summary>Where users live (S2). Look-ups are answered from this node's own state: proxies and registries ask for each request that they get.</summary>
+/// <summary>
+/// Manages which instance is each user's home (S2). Lookups read this node's local state, because proxies and registries make one
+/// for every request.
+/// </summary>
 internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads, Writes writes, Watches watches) : Users.UsersBase
 {
     private const string AddMethod = "/pryv.v1.Users/AddUsers";
@@ -52,7 +55,7 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
     {
         if (request.Users.Count is 0 or > Commands.Limits.WritesInCommand)
         {
-            throw Errors.Invalid($"A request adds from 1 to {Commands.Limits.WritesInCommand} users, not {request.Users.Count}.");
+            throw Errors.Invalid($"A request must add from 1 to {Commands.Limits.WritesInCommand} users, not {request.Users.Count}.");
         }
 
         // The component is chosen here, so that the reply can name the instances.
@@ -92,7 +95,7 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
         var (store, target) = (host.RequireStore(), Requested.Instance(request.To));
         if (!command.Ends && store.Users.At(command.Component, command.Key) is { } user && !Stays.Allows(store.Read().State, user.Instance, target))
         {
-            throw Errors.Conflict($"The data of {user.Name} stays in its {Stays.KeyOf(store.Read().State, user.Component)}, as 'stays_in' of {user.Component} says, and {target} is elsewhere.");
+            throw Errors.Conflict($"The data of {user.Name} must stay in its {Stays.KeyOf(store.Read().State, user.Component)} ('stays_in' of {user.Component}), and {target} is outside it.");
         }
 
         return writes.SendAsync<WriteReply>(request, $"{Subject(command.Component, [request.Name])} to {request.To}", context);
@@ -135,7 +138,7 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
     public override Task WatchUsers(WatchUsersRequest request, IServerStreamWriter<UserChange> responseStream, ServerCallContext context) =>
         watches.RunAsync(context, responseStream, request.Since, session => new UserFeed(session.Store.Users, request.Component));
 
-    /// <summary>On the leader.</summary>
+    /// <summary>Runs on the leader.</summary>
     private async Task<WriteReply> MoveAsync(MoveUserRequest request, Actor actor, CancellationToken cancel)
     {
         var view = host.RequireSession().Store.Read();
@@ -143,7 +146,7 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
         {
             [var only] => only,
             [] => throw Unknown(request.Component, request.Name),
-            var several => throw Errors.Invalid($"{request.Name} lives in {string.Join(" and ", several.Select(home => home.Instance))}; say with --component whose data is to move."),
+            var several => throw Errors.Invalid($"{request.Name} has data in {string.Join(" and ", several.Select(home => home.Instance))}; use --component to choose which data to move."),
         };
         if (UserMoveRequest.Start(view.State, user, request) is not { } job)
         {
@@ -156,7 +159,7 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
         return new WriteReply { Index = reply.Index, Versions = { reply.Versions } };
     }
 
-    /// <param name="component">Empty for all in which the user lives.</param>
+    /// <param name="component">The component to search, or empty for all components.</param>
     private List<User> Find(ReadView view, string component, Model.Users.UserName name)
     {
         var users = host.RequireStore().Users;

@@ -4,8 +4,8 @@ using Pryvd.Store;
 
 namespace Pryvd.Api;
 
-/// <summary>Variables. Secrets stay masked.</summary>
-/// <param name="scope">Null for all scopes.</param>
+/// <summary>Streams variable changes. Secrets stay masked.</summary>
+/// <param name="scope">The scope to watch, or null for all scopes.</param>
 internal sealed class VarFeed(VarScope? scope, string prefix) : Feed<VarChange>(scope is { } one ? $"var/{one}/{prefix}" : "var/")
 {
     protected override string PositionOf(VarChange message) => message.Position;
@@ -28,11 +28,11 @@ internal sealed class VarFeed(VarScope? scope, string prefix) : Feed<VarChange>(
         var current = view.State.Vars.FindAny(name);
         if (current is null)
         {
-            // Deleted, and forgotten since then.
+            // The variable was deleted, and its tombstone has been purged since.
             return item.Kind == "var.deleted" ? Gone(name, item) : null;
         }
 
-        // A later change of it has an event of its own, further on.
+        // Skip the variable if it changed again later, because that change has its own event.
         return current.Index == item.Position.Index
             ? new VarChange { Var = VarMessages.Of(current), Deleted = current.Deleted, Position = item.Position.ToString() }
             : null;

@@ -3,7 +3,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Api;
 
-/// <summary>Variables as the API shows them: secrets masked.</summary>
+/// <summary>Converts variables to API messages, with secrets masked.</summary>
 internal static class VarMessages
 {
     public static Var Of(ExtraVar item) => new()
@@ -18,11 +18,11 @@ internal static class VarMessages
         Actor = item.Actor.ToString(),
     };
 
-    /// <summary>A value as everybody may see it who may read.</summary>
+    /// <summary>Masks a password inside the value, so that any reader may see the result.</summary>
     public static string Shown(string key, string json) => BackupSettings.HasPassword(key, json) ? BackupSettings.Masked(json) : json;
 
-    /// <param name="item">As it is shown: a password in a value was masked while it was whole.</param>
-    /// <param name="most">Characters; 0 for all.</param>
+    /// <param name="item">Must already be masked, because a password cannot be recognized in a truncated value.</param>
+    /// <param name="most">Maximum number of characters, or 0 for no limit.</param>
     public static Var Cut(Var item, int most)
     {
         if (most > 0 && item.Json.Length > most)
@@ -33,9 +33,9 @@ internal static class VarMessages
         return item;
     }
 
-    /// <summary>The same for a value that is cut.</summary>
+    /// <summary>Returns the maximum size in bytes of the variable in a reply, with its value truncated.</summary>
     public static int Size(ExtraVar item, int most) => most == 0 ? Size(item) : Cut(Of(item), most).CalculateSize() + item.Sealed.Length;
 
-    /// <summary>Bytes in a reply, at most, if the value is shown.</summary>
+    /// <summary>Returns the maximum size in bytes of the variable in a reply, assuming that a secret is revealed.</summary>
     public static int Size(ExtraVar item) => Of(item).CalculateSize() + item.Sealed.Length;
 }

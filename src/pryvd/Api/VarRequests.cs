@@ -9,10 +9,12 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Api;
 
-/// <summary>What requests say of variables, checked by the rules of the commands before anything is asked of the leader.</summary>
+/// <summary>
+/// Validates the variables in a request with the same rules as the replicated commands, before the request goes to the leader.
+/// </summary>
 internal static class VarRequests
 {
-    /// <summary>A secret is kept sealed, which takes some room.</summary>
+    /// <summary>Lower than the limit for plain values, because encryption adds bytes.</summary>
     public const int MostSecretBytes = Limits.ValueBytes - ClusterSealing.AddedBytes;
 
     private const string DefaultScope = "cluster";
@@ -24,14 +26,14 @@ internal static class VarRequests
 
     public static VarScope Scope(string scope) => VarScope.TryParse(scope, out var parsed)
         ? parsed
-        : throw Errors.Invalid($"'{Clip.To(scope, Names.MaxName)}' is no scope; it is cluster, group/G, node/N or component/C.");
+        : throw Errors.Invalid($"'{Clip.To(scope, Names.MaxName)}' is not a valid scope; use cluster, group/G, node/N or component/C.");
 
-    /// <summary>The writes in the clear, in the order asked.</summary>
+    /// <summary>Returns the unencrypted writes in request order.</summary>
     public static List<VarWrite> Writes(SetVarsRequest request)
     {
         if (request.Vars.Count is 0 or > Limits.WritesInCommand)
         {
-            throw Errors.Invalid($"A request sets from 1 to {Limits.WritesInCommand} variables, not {request.Vars.Count}.");
+            throw Errors.Invalid($"A request must set from 1 to {Limits.WritesInCommand} variables, not {request.Vars.Count}.");
         }
 
         if (request.Vars.Count == 1)
@@ -41,11 +43,11 @@ internal static class VarRequests
 
         var writes = request.Vars.Select(item => Write(request, item)).ToList();
         return writes.GroupBy(write => (write.Scope, write.Key)).FirstOrDefault(same => same.Skip(1).Any()) is { } twice
-            ? throw Errors.Invalid($"{twice.Key.Key} in scope {twice.Key.Scope} is set twice in one request; say which value it is to have.")
+            ? throw Errors.Invalid($"{twice.Key.Key} in scope {twice.Key.Scope} is set twice in one request; give only one value.")
             : writes;
     }
 
-    /// <summary>Variables in the scope of a node.</summary>
+    /// <summary>Returns writes for variables in a node's scope.</summary>
     public static List<VarWrite> Writes(string node, IEnumerable<KeyValuePair<string, string>> vars) =>
         [.. vars.Select(item => Checked(Name(VarScope.OfNode(node).ToString(), item.Key), item.Value))];
 
@@ -54,14 +56,14 @@ internal static class VarRequests
         var write = Checked(Name(ScopeOr(item.Scope, request.Scope), item.Key), item.Json);
         if (item.Secret && write.Json.Length > MostSecretBytes)
         {
-            throw Errors.Invalid($"the value of {item.Key} has {write.Json.Length} bytes, and a secret at most {MostSecretBytes}; keep large content in a file and its place in the variable");
+            throw Errors.Invalid($"the value of {item.Key} has {write.Json.Length} bytes, but a secret may have at most {MostSecretBytes}; keep large content in a file and store its path in the variable");
         }
 
         if (item.HasIfVersion)
         {
             write.IfVersion = item.IfVersion >= 0
                 ? item.IfVersion
-                : throw Errors.Invalid($"{item.Key} cannot have version {item.IfVersion}; versions count from 1, and 0 demands that it does not exist.");
+                : throw Errors.Invalid($"{item.Key} cannot have version {item.IfVersion}; versions start at 1, and 0 means that the variable must not exist.");
         }
 
         return write;
@@ -75,7 +77,8 @@ internal static class VarRequests
             throw Errors.Invalid(refusal.Message);
         }
 
-        // Only here: what a schedule means depends on a library, so the command looks at its form alone.
+        // The schedule is fully validated only here. Its meaning depends on a library, so the replicated command checks only the
+        // syntax.
         return name == new VarName(VarScope.Cluster, BackupSettings.ScheduleKey) && RunTimes.Problem(new ScheduleSpec(ExtraVar.Bare(json), ScheduleSpec.Utc)) is { } never
             ? throw Errors.Invalid($"{name.Key}: {never}")
             : write;

@@ -9,7 +9,7 @@ using ResolvedVar = Pryv.V1.ResolvedVar;
 
 namespace Pryvd.Api;
 
-/// <summary>Variables: set, deleted, read, resolved and watched.</summary>
+/// <summary>Sets, deletes, reads, resolves and watches variables.</summary>
 internal sealed class VarService(Reads reads, Writes writes, Watches watches, Secrets secrets) : Vars.VarsBase
 {
     private const string SetMethod = "/pryv.v1.Vars/SetVars";
@@ -50,7 +50,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         }
     }
 
-    /// <summary>A write like any other, so that each leader can make it.</summary>
+    /// <summary>Rolls back with an ordinary write, so that a leader of any version can handle it.</summary>
     public override async Task<RollbackVarReply> RollbackVar(RollbackVarRequest request, ServerCallContext context)
     {
         var name = VarRequests.Name(request.Scope, request.Key);
@@ -62,16 +62,17 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         }
 
         var former = FormerOf(history, request.Version) ?? throw Errors.NotFound(request.Version > 0
-            ? $"Version {request.Version} of {name.Key} in scope {name.Scope} is not kept, or is the one that deleted it; 'pryvd var history {name.Key}' shows those that are."
-            : $"There is no earlier value of {name.Key} in scope {name.Scope}; 'pryvd var delete {name.Key}' takes away what was set by mistake.");
+            ? $"Version {request.Version} of {name.Key} in scope {name.Scope} is not kept, or is a deletion; 'pryvd var history {name.Key}' shows the available versions."
+            : $"There is no earlier value of {name.Key} in scope {name.Scope}; if it was set by mistake, 'pryvd var delete {name.Key}' removes it.");
+        var currentVersion = history[0].Deleted ? 0 : history[0].Version;
         var set = new VarAssignment
         {
             Scope = name.Scope.ToString(),
             Key = name.Key,
-            Json = await secrets.OpenAsync(former, context).ConfigureAwait(false),
-            // What is concealed in the history, because the variable became a secret later, is not shown by this either.
+            Json = await secrets.OpenAsync(former, context),
+            // A value that the history hides, because the variable became a secret later, must stay hidden after the rollback.
             Secret = former.IsSecret || history.Any(item => item.Version > former.Version && item.IsSecret),
-            IfVersion = request.HasIfVersion ? request.IfVersion : history[0].Deleted ? 0 : history[0].Version,
+            IfVersion = request.HasIfVersion ? request.IfVersion : currentVersion,
         };
         var reply = await SetVars(new SetVarsRequest { RequestId = request.RequestId, Vars = { set } }, context).ConfigureAwait(false);
         return new RollbackVarReply { Index = reply.Index, Version = reply.Versions[0], Former = former.Version, Notes = { reply.Notes } };
@@ -97,7 +98,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
 
         if (request.PageToken.Length > 0 && !VarName.TryParse(request.PageToken, out _))
         {
-            throw Errors.Invalid($"'{Clip.To(request.PageToken, 80)}' is no page token; take it from the reply before, or none to begin.");
+            throw Errors.Invalid($"'{Clip.To(request.PageToken, 80)}' is not a valid page token; use the one from the previous reply, or omit it for the first page.");
         }
 
         var (view, info) = await reads.BeginAsync(request.Mode, context).ConfigureAwait(false);
@@ -131,13 +132,13 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     {
         if (!Names.IsName(request.Node) || (request.Component.Length > 0 && !Names.IsName(request.Component)))
         {
-            throw Errors.Invalid("Variables are resolved for a node, and a component on it if one is named; names have letters, digits and ._-.");
+            throw Errors.Invalid("Specify a valid node name and, optionally, a component name; names have letters, digits and ._-.");
         }
 
         var (view, info) = await reads.BeginAsync(request.Mode, context).ConfigureAwait(false);
         var resolved = view.Resolve(KnownNode(view.State, request.Node), request.Component);
         var items = resolved.SelectMany(one => one.Hidden.Prepend(one.Winner)).ToList();
-        ReplySize.Require(items.Sum(item => (long)VarMessages.Size(item)), $"What node {request.Node} sees", "list it by scope, in pages");
+        ReplySize.Require(items.Sum(item => (long)VarMessages.Size(item)), $"The variable list of node {request.Node}", "list it by scope, in pages");
         var shown = await secrets.ShowAsync(items, request.Reveal, context).ConfigureAwait(false);
         return Reply(resolved, shown, info);
     }
@@ -145,7 +146,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     public override Task WatchVars(WatchVarsRequest request, IServerStreamWriter<VarChange> responseStream, ServerCallContext context) =>
         watches.RunAsync(context, responseStream, request.Since, _ => new VarFeed(request.Scope.Length > 0 ? VarRequests.Scope(request.Scope) : null, request.Prefix));
 
-    /// <summary>On the leader: the command, in which no secret is in the clear.</summary>
+    /// <summary>Runs on the leader. Builds the command with all secrets encrypted.</summary>
     private SetVars Sealed(SetVarsRequest request)
     {
         var writes = VarRequests.Writes(request);
@@ -157,8 +158,10 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         return new SetVars { Writes = { writes } };
     }
 
-    /// <summary>Before the request goes to a leader that may be of 0.3, which does not see to that.</summary>
-    /// <returns>What to say of it.</returns>
+    /// <summary>
+    /// Marks writes to existing secrets as secret before the request is forwarded, because a 0.3 leader does not do that.
+    /// </summary>
+    /// <returns>Notes for the user.</returns>
     private static IReadOnlyList<string> KeepSecrets(SetVarsRequest request, List<VarName> names, ReadView view)
     {
         var kept = Enumerable.Range(0, names.Count).Where(i => request.Vars[i] is { Secret: false, Plain: false } && view.IsSecret(names[i]) && !ReceiverSetting.IsKey(names[i].Key)).ToList();
@@ -168,11 +171,14 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
             : [$"{string.Join(", ", kept.Take(MaxNoted).Select(i => names[i].Key))}{(kept.Count > MaxNoted ? $" and {kept.Count - MaxNoted} more" : "")} {(kept.Count == 1 ? "stays a secret" : "stay secrets")}; 'pryvd var set --plain' makes a value readable for everybody."];
     }
 
-    /// <param name="version">0 for the last one that differs.</param>
+    /// <param name="version">The version to find, or 0 for the latest one with a different value.</param>
     private static ExtraVar? FormerOf(IReadOnlyList<ExtraVar> history, long version) => history.Skip(version > 0 ? 0 : 1)
         .FirstOrDefault(item => !item.Deleted && (version > 0 ? item.Version == version : item.Json != history[0].Json || !item.Sealed.Equals(history[0].Sealed)));
 
-    /// <summary>The write is made by now, so nothing that goes wrong here counts.</summary>
+    /// <summary>
+    /// Adds notes about the components that use the variables. The write is already committed, so a failure here does not fail
+    /// the call.
+    /// </summary>
     private async Task<WriteReply> WithUsesAsync(WriteReply reply, ReadView before, List<VarName> names, ServerCallContext context)
     {
         if (!VarUses.Any(before.State, names))
@@ -187,7 +193,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         }
         catch (Exception failure) when (failure is RpcException or OperationCanceledException)
         {
-            reply.Notes.Add($"Which components use it could not be found out: {(failure as RpcException)?.Status.Detail ?? "there was no time"}");
+            reply.Notes.Add($"Could not determine which components use the variable: {(failure as RpcException)?.Status.Detail ?? "timed out"}");
         }
 
         return reply;
@@ -210,12 +216,14 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
         return new DeleteVars { Deletes = { delete } };
     }
 
-    /// <summary>A node by name or id, or a name that something is remembered for: another one is most likely mistyped.</summary>
+    /// <summary>
+    /// Resolves a node name or id. Also accepts a name that is commissioned or has variables; any other name is probably a typo.
+    /// </summary>
     private static string KnownNode(ClusterState state, string node)
     {
         var isRemembered = state.Commissioned.ContainsKey(node) || state.Vars.InScope(VarScope.OfNode(node)).Any();
         return state.Nodes.Find(node)?.Name ?? (isRemembered ? node : throw Errors.NotFound(
-            $"There is no node '{node}', and nothing is remembered for that name; 'pryvd node list' shows those that exist."));
+            $"There is no node '{node}', and no settings are stored for that name; 'pryvd node list' shows those that exist."));
     }
 
     private static ResolveVarsReply Reply(IReadOnlyList<Model.ResolvedVar> resolved, IReadOnlyList<Var> shown, ReadInfo info)

@@ -7,26 +7,27 @@ using Pryvd.Planning;
 
 namespace Pryvd.Api;
 
-/// <summary>Which components use variables that were changed, and which of them could not start again with the change.</summary>
+/// <summary>Finds the components that use changed variables, and those that would fail to restart after the change.</summary>
 internal static class VarUses
 {
     private const int MostNamed = 10;
 
-    /// <summary>Instances that are configured to see whether they could start. Each takes a moment, and those of one component are mostly alike.</summary>
+    /// <summary>
+    /// Maximum number of instances per component whose configuration is test-rendered. Rendering takes time, and instances of one
+    /// component are usually alike.
+    /// </summary>
     private const int MostTried = 3;
 
-    /// <summary>By spec, since each stays the same object as long as it is in use.</summary>
+    /// <summary>Caches the variable keys of each spec. A spec remains the same object while it is in use.</summary>
     private static readonly ConditionalWeakTable<ComponentSpec, IReadOnlySet<string>> Keys = [];
 
-    /// <summary>Whether a component names one of the variables, in whatever scope. This looks at no instance, and is quick.</summary>
+    /// <summary>
+    /// Returns whether any component references one of the variables, in any scope. Fast, because it examines no instances.
+    /// </summary>
     public static bool Any(ClusterState state, IReadOnlyCollection<VarName> changed) =>
         state.Running.Components.Values.Select(component => Keys.GetValue(component.Spec, KeysOf)).Any(keys => keys.Count > 0 && changed.Any(name => keys.Contains(name.Key)));
 
-    /// <summary>A sentence for each variable that components use.</summary>
-    /// <param name="before">The cluster as it was.</param>
-    /// <param name="after">With the change.</param>
-    /// <param name="changed">The variables.</param>
-    /// <param name="cancel">Ends the look.</param>
+    /// <summary>Returns one sentence for each changed variable that components use.</summary>
     public static async Task<IReadOnlyList<string>> OfAsync(ClusterState before, ClusterState after, IReadOnlyCollection<VarName> changed, CancellationToken cancel)
     {
         var notes = new List<string>();
@@ -53,14 +54,17 @@ internal static class VarUses
         var used = $"{name.Key} {(isGone ? "was" : "is")} used by {Named(users)}";
         return broken.Count == 0
             ? $"{used}."
-            : $"{used}. {Named(broken.Keys)} {(broken.Count == 1 ? "goes" : "go")} on, but could not be started again: {broken.Values.First()}. "
-                + $"'pryvd var rollback {name.Key}{(name.Scope == VarScope.Cluster ? "" : $" --scope {name.Scope}")}' brings the former value back.";
+            : $"{used}. {Named(broken.Keys)} {(broken.Count == 1 ? "keeps" : "keep")} running, but would fail to start again: {broken.Values.First()}. "
+                + $"'pryvd var rollback {name.Key}{(name.Scope == VarScope.Cluster ? "" : $" --scope {name.Scope}")}' restores the previous value.";
     }
 
     private static string Named(IReadOnlyCollection<string> components) =>
         string.Join(", ", components.Take(MostNamed)) + (components.Count > MostNamed ? $" and {components.Count - MostNamed} more" : "");
 
-    /// <summary>Instances that see this variable, or did, by their component. Another scope may hide it from them.</summary>
+    /// <summary>
+    /// Returns the instances that see the variable or saw it before the change, grouped by component. A narrower scope can hide
+    /// the variable from an instance.
+    /// </summary>
     private static List<IGrouping<string, Assignment>> UsersOf(ClusterState before, ClusterState after, VarName name) =>
     [
         .. after.Running.Components.Values.Where(component => !component.Deleting && Keys.GetValue(component.Spec, KeysOf).Contains(name.Key))
@@ -73,7 +77,9 @@ internal static class VarUses
     private static bool Sees(ClusterState state, Assignment held, VarName name) =>
         state.Nodes.Find(held.Node) is { } node && VarResolution.Find(state.Vars, node.Name, node.Group, held.Instance.Component, name.Key)?.Name == name;
 
-    /// <summary>Why an instance could not be configured; empty when it could. Secrets are not opened for that.</summary>
+    /// <summary>
+    /// Returns why the instance cannot be configured, or an empty string if it can. Secrets are not decrypted for this check.
+    /// </summary>
     private static async Task<string> ProblemAsync(ClusterState state, Assignment held, CancellationToken cancel)
     {
         var node = state.Nodes.Find(held.Node)!;
@@ -94,7 +100,7 @@ internal static class VarUses
                 }
                 catch (ConfigurationException failure)
                 {
-                    return $"file {file.Path} could not be made: {failure.Message}";
+                    return $"file {file.Path} could not be rendered: {failure.Message}";
                 }
             }
         }

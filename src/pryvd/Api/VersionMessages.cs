@@ -11,12 +11,12 @@ using DeletedComponent = Pryvd.Model.Components.DeletedComponent;
 
 namespace Pryvd.Api;
 
-/// <summary>The history of a component as the API shows it.</summary>
+/// <summary>Converts the version history of a component to API messages.</summary>
 internal static class VersionMessages
 {
     private const long MsOfHour = 3_600_000;
 
-    /// <summary>Null where there is no such component, and nothing of it that could come back.</summary>
+    /// <summary>Returns null if the component does not exist and has no deleted version that could be restored.</summary>
     public static GetComponentHistoryReply? Of(ClusterState state, string name, ReadInfo info)
     {
         var (component, kept) = (state.Running.Components.GetValueOrDefault(name), state.Running.Versions.Of(name));
@@ -27,29 +27,42 @@ internal static class VersionMessages
         }
 
         var shown = kept.Select((item, i) => Of(item, i == 0 ? null : kept[i - 1])).Reverse();
-        return new GetComponentHistoryReply
+        var reply = new GetComponentHistoryReply { Versions = { shown }, Info = info };
+        if (component is { Deleting: false })
         {
-            Versions = { shown },
-            RollbackTo = component is { Deleting: false } ? state.Running.Versions.Before(component)?.Version ?? 0 : kept.Count > 0 ? kept[^1].Version : 0,
-            Info = info,
-            Deleted = deleted is not null ? Of(state, deleted) : component is { Deleting: true } ? Deleting(state, component) : null,
-        };
+            reply.RollbackTo = state.Running.Versions.Before(component)?.Version ?? 0;
+        }
+        else if (kept.Count > 0)
+        {
+            reply.RollbackTo = kept[^1].Version;
+        }
+
+        if (deleted is not null)
+        {
+            reply.Deleted = Of(state, deleted);
+        }
+        else if (component is { Deleting: true })
+        {
+            reply.Deleted = Deleting(state, component);
+        }
+
+        return reply;
     }
 
-    /// <summary>What whoever deletes a component must know of its data.</summary>
+    /// <summary>Describes what happens to a component's data when the component is deleted.</summary>
     public static string AfterDelete(ClusterState state, DeleteComponent command)
     {
         if (command.Data == LeftData.Purged.Word())
         {
-            return "its data is deleted, on nodes that are away as soon as they are back.";
+            return "its data is deleted; offline nodes delete theirs as soon as they are back.";
         }
 
         return CommandVersions.Behind(state, CommandVersions.Fourth) is null
-            ? string.Create(CultureInfo.InvariantCulture, $"its last version and its data stay until {DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs + (state.Settings.DeletedHours * MsOfHour)):yyyy-MM-dd HH:mm} UTC. 'pryvd component rollback {command.Name}' brings both back, 'pryvd component delete {command.Name} --purge' ends them now.")
-            : "its data stays on its nodes until somebody deletes it. Once all nodes have this version of pryvd, a deleted component can be brought back.";
+            ? string.Create(CultureInfo.InvariantCulture, $"its last version and its data stay until {DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs + (state.Settings.DeletedHours * MsOfHour)):yyyy-MM-dd HH:mm} UTC. 'pryvd component rollback {command.Name}' restores both, 'pryvd component delete {command.Name} --purge' deletes them now.")
+            : "its data stays on its nodes until you delete it. Once all nodes run this version of pryvd, deleted components can be restored.";
     }
 
-    /// <summary>Those that a rollback brings back.</summary>
+    /// <summary>Returns the deleted components that a rollback can restore.</summary>
     public static IEnumerable<Pryv.V1.DeletedComponent> Deleted(ClusterState state) =>
         state.Running.Deleted.Values.Where(item => state.Running.Versions.Of(item.Name).Count > 0).Select(item => Of(state, item));
 

@@ -5,11 +5,15 @@ using Pryvd.Store;
 
 namespace Pryvd.Api;
 
-/// <summary>Where a watch of records begins: after a position that its reader has, or with all there is now.</summary>
-/// <param name="IsFromNow">Whether the records of the view come first.</param>
+/// <summary>
+/// The starting point of a watch: either after a position that the reader supplies, or with all current records.
+/// </summary>
+/// <param name="IsFromNow">Whether the view's current records are sent first.</param>
 internal sealed record WatchStart(ReadView View, EventPosition Position, bool IsFromNow)
 {
-    /// <summary>Finds the start, and tells the reader that the watch has begun.</summary>
+    /// <summary>
+    /// Determines the starting point and sends the response headers, so that the reader knows the watch has started.
+    /// </summary>
     public static async Task<WatchStart> AtAsync(ClusterSession session, string since, ServerCallContext context)
     {
         var start = since.Length > 0 ? After(session, since) : await NowAsync(session, context).ConfigureAwait(false);
@@ -25,7 +29,7 @@ internal sealed record WatchStart(ReadView View, EventPosition Position, bool Is
         return new WatchStart(view, position, IsFromNow: false);
     }
 
-    /// <summary>After every write that was acknowledged before the call.</summary>
+    /// <summary>Starts after every write that was acknowledged before the call.</summary>
     private static async Task<WatchStart> NowAsync(ClusterSession session, ServerCallContext context)
     {
         await Reads.ConfirmAsync(session, context).ConfigureAwait(false);

@@ -6,14 +6,17 @@ using Pryvd.Store;
 
 namespace Pryvd.Api;
 
-/// <summary>All streams of changes of this node. Each reads on its own from the state, so a slow one holds up nobody and nothing is queued.</summary>
+/// <summary>
+/// Runs all change streams of this node. Each stream reads the state independently, so a slow reader blocks no other and nothing
+/// is queued.
+/// </summary>
 internal sealed class Watches(NodeHost host, WatchLimits limits)
 {
     private int _count;
 
     public TimeSpan Patience => limits.Patience;
 
-    /// <summary>Runs one watch, until its caller, its session or the daemon ends.</summary>
+    /// <summary>Runs one watch until the caller disconnects, the session ends or the daemon stops.</summary>
     public async Task RunAsync(ServerCallContext context, Func<ClusterSession, Task> watch)
     {
         try
@@ -21,7 +24,7 @@ internal sealed class Watches(NodeHost host, WatchLimits limits)
             if (Interlocked.Increment(ref _count) > limits.AtOnce)
             {
                 throw new RpcException(new Status(
-                    StatusCode.ResourceExhausted, $"This node serves {limits.AtOnce} watches already; end some, or watch on another node."));
+                    StatusCode.ResourceExhausted, $"This node already serves {limits.AtOnce} watches; close some, or watch on another node."));
             }
 
             await watch(host.RequireSession()).ConfigureAwait(false);
@@ -36,7 +39,7 @@ internal sealed class Watches(NodeHost host, WatchLimits limits)
         }
     }
 
-    /// <param name="since">The position after which the reader goes on; empty for one that begins.</param>
+    /// <param name="since">The position to resume after, or empty to start a new watch.</param>
     public Task RunAsync<T>(ServerCallContext context, IServerStreamWriter<T> stream, string since, Func<ClusterSession, Feed<T>> feed)
         where T : class => RunAsync(context, session => feed(session).RunAsync(session, since, Writer(stream, context), context));
 

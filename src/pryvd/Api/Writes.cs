@@ -8,15 +8,17 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Api;
 
-/// <summary>The way of a write: from the local socket to the leader, and there from the request to the reply of its command.</summary>
+/// <summary>
+/// Forwards writes from the local socket to the leader. On the leader, turns each request into a command and returns its reply.
+/// </summary>
 internal sealed class Writes(NodeHost host, LeaderCalls leader)
 {
-    // Room in the command for what the request does not bring: actor, cause, and what sealing adds to each value.
+    // Leaves space in the command for the actor, the cause and the encryption overhead of each value.
     public const int MaxRequestBytes = Limits.CommandBytes - (128 << 10);
 
-    /// <summary>Hands a request that was found valid to the leader.</summary>
-    /// <param name="subject">What it is about, for the audit log.</param>
-    /// <param name="method">Of the leader; null for the one that was called.</param>
+    /// <summary>Forwards a validated request to the leader.</summary>
+    /// <param name="subject">The subject recorded in the audit log.</param>
+    /// <param name="method">The leader method to call, or null for the method that the client called.</param>
     public Task<TReply> SendAsync<TReply>(IMessage request, string subject, ServerCallContext context, string? method = null)
         where TReply : IMessage<TReply>, new()
     {
@@ -24,13 +26,13 @@ internal sealed class Writes(NodeHost host, LeaderCalls leader)
         if (request.CalculateSize() > MaxRequestBytes)
         {
             throw Errors.Invalid(
-                $"The request has {request.CalculateSize()} bytes, at most {MaxRequestBytes} are allowed; write less at a time, in several requests.");
+                $"The request has {request.CalculateSize()} bytes, at most {MaxRequestBytes} are allowed; split it into several requests.");
         }
 
         return leader.CallAsync<TReply>(method ?? context.Method, request, Caller.Of(context, host.RequireSession().NodeName), context.Deadline, context.CancellationToken);
     }
 
-    /// <summary>What the leader does for a method whose requests become one command each.</summary>
+    /// <summary>Registers the leader-side handler for a method whose requests each become one command.</summary>
     public void Register<TRequest>(string method, string cause, Func<TRequest, string> idOf, Action<TRequest, CommandEnvelope> fill)
         where TRequest : IMessage<TRequest>, new() =>
         leader.Register<TRequest>(method, async (request, actor, cancel) =>
@@ -39,12 +41,12 @@ internal sealed class Writes(NodeHost host, LeaderCalls leader)
             fill(request, envelope);
             envelope.Cause = RequestIds.Signed(envelope.Cause, actor);
 
-            // Goes on on the thread that applies: nothing but the answer and its place in the audit log may follow.
+            // The continuation runs on the apply thread, so it must do no more than reply and write the audit entry.
             var reply = LeaderCalls.ReplyOf(await host.RequireSession().ProposeAsync(envelope).WaitAsync(cancel).ConfigureAwait(false));
             return new WriteReply { Index = reply.Index, Versions = { reply.Versions } };
         }, isQuick: true);
 
-    /// <summary>Proposes on the leader; returns once the command is applied here.</summary>
+    /// <summary>Proposes a command on the leader and returns once it is applied locally.</summary>
     public Task<CommandReply> CommitAsync(CommandEnvelope envelope, CancellationToken cancel) =>
         LeaderCalls.ProposeAsync(host.RequireSession(), envelope).WaitAsync(cancel);
 }

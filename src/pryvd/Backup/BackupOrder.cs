@@ -4,12 +4,13 @@ using System.Text.Json.Serialization;
 namespace Pryvd.Backup;
 
 /// <summary>
-/// What a process of its own does with restic. The guard runs it, so it outlives the daemon that began it. The order is in its environment, because it
-/// may name a user, and everybody on the machine sees command lines.
+/// Describes the work of a separate backup process that runs restic. The guard runs that process, so it survives a daemon
+/// restart. The description is passed in an environment variable, because it may name a user and command lines are visible to all
+/// local users.
 /// </summary>
 public sealed partial record BackupOrder
 {
-    /// <summary>The command that carries out an order; people do not see it.</summary>
+    /// <summary>The hidden CLI command that runs the backup process.</summary>
     public const string Verb = "backup-work";
 
     public const string Variable = "PRYVD_BACKUP_ORDER";
@@ -17,58 +18,60 @@ public sealed partial record BackupOrder
     /// <summary>Saves <see cref="Paths"/>.</summary>
     public const string Save = "save";
 
-    /// <summary>Brings <see cref="Copy"/> into <see cref="Target"/>, which is emptied before.</summary>
+    /// <summary>Restores <see cref="Copy"/> into <see cref="Target"/>, which is emptied first.</summary>
     public const string Fetch = "fetch";
 
-    /// <summary>Deletes what <see cref="Keep"/> does not keep.</summary>
+    /// <summary>Deletes the backups that the retention policy <see cref="Keep"/> does not retain.</summary>
     public const string Tidy = "tidy";
 
-    /// <summary>Deletes all backups of <see cref="Subject"/>, and says until when there are those of <see cref="Paths"/>.</summary>
+    /// <summary>
+    /// Deletes all backups of <see cref="Subject"/>, and reports when the backups of the instances in <see cref="Paths"/> expire.
+    /// </summary>
     public const string Forget = "forget";
 
     public required string Action { get; init; }
 
-    /// <summary>Further arguments for restic.</summary>
+    /// <summary>Additional arguments for restic.</summary>
     public IReadOnlyList<string> Options { get; init; } = [];
 
-    /// <summary>What is saved: an instance, a user or the cluster.</summary>
+    /// <summary>The instance, user or cluster that is backed up.</summary>
     public string Subject { get; init; } = "";
 
     public IReadOnlyList<string> Tags { get; init; } = [];
 
-    /// <summary>Relative to the folder in which the process runs.</summary>
+    /// <summary>The paths to back up, relative to the working directory of the process.</summary>
     public IReadOnlyList<string> Paths { get; init; } = [];
 
-    /// <summary>Where there may be a copy of the folder, of one moment; empty where nothing writes to it.</summary>
+    /// <summary>Where a point-in-time snapshot of the folder may be created. Empty if nothing writes to the folder.</summary>
     public string Beside { get; init; } = "";
 
-    /// <summary>The file with <see cref="Moments.SavedBefore"/>.</summary>
+    /// <summary>Path of the file that stores <see cref="Moments.SavedBefore"/>.</summary>
     public string Before { get; init; } = "";
 
-    /// <summary>Whether something may write to <see cref="Paths"/> while they are saved as they lie there.</summary>
+    /// <summary>Whether <see cref="Paths"/> may be modified while they are backed up in place.</summary>
     public bool IsWritten { get; init; }
 
     public string Copy { get; init; } = "";
 
-    /// <summary>Absolute path.</summary>
+    /// <summary>Absolute path of the folder to restore into.</summary>
     public string Target { get; init; } = "";
 
-    /// <summary>Such as <c>daily=7</c>.</summary>
+    /// <summary>The retention policy, such as <c>daily=7</c>.</summary>
     public string Keep { get; init; } = "";
 
-    /// <summary>When backups are made, which decides when old ones are deleted.</summary>
+    /// <summary>The backup schedule, which determines when old backups are deleted.</summary>
     public string Schedule { get; init; } = "";
 
     /// <summary>The instances that the cluster has. Null in orders of a daemon before 0.5.</summary>
     public BackupSubjects? Subjects { get; init; }
 
-    /// <summary>The cluster's time when the process was started, in milliseconds since 1970; 0 where nobody said it.</summary>
+    /// <summary>The cluster time at the start of the process, in Unix milliseconds, or 0 if unknown.</summary>
     public long TimeMs { get; init; }
 
     public string ToJson() => JsonSerializer.Serialize(this, OrderFormat.Default.BackupOrder);
 
-    /// <exception cref="JsonException">It is none.</exception>
-    public static BackupOrder Parse(string json) => JsonSerializer.Deserialize(json, OrderFormat.Default.BackupOrder) ?? throw new JsonException("The order is empty.");
+    /// <exception cref="JsonException">The text is not a valid backup task.</exception>
+    public static BackupOrder Parse(string json) => JsonSerializer.Deserialize(json, OrderFormat.Default.BackupOrder) ?? throw new JsonException("The backup task is empty.");
 
     [JsonSerializable(typeof(BackupOrder))]
     private sealed partial class OrderFormat : JsonSerializerContext;

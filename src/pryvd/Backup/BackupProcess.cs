@@ -6,27 +6,26 @@ using Pryvd.Model;
 
 namespace Pryvd.Backup;
 
-/// <summary>What is done to a component while it is saved.</summary>
+/// <summary>The actions that prepare a component while it is backed up.</summary>
 public interface ISurroundings
 {
-    /// <summary>Around a backup of the files as they lie there.</summary>
+    /// <summary>Wraps a backup that reads the files in place.</summary>
     Task<string> DuringAsync(Func<CancellationToken, Task<string>> save, CancellationToken cancel);
 
-    /// <summary>Lets nothing write to the files for a moment.</summary>
-    /// <param name="work">What is done meanwhile. It is cancelled when it takes too long.</param>
-    /// <param name="cancel">Ends it.</param>
-    /// <returns>Why something may have been written before the work was done, for people; null when nothing was.</returns>
+    /// <summary>Briefly blocks all writes to the files.</summary>
+    /// <param name="work">Runs while writes are blocked, and is cancelled if it takes too long.</param>
+    /// <returns>A message that explains why writes may have happened before the work finished, or null if there were
+    /// none.</returns>
     Task<string?> HoldAsync(Func<CancellationToken, Task> work, CancellationToken cancel);
 }
 
-/// <summary>The process that carries out one order. Its last line says what came of it.</summary>
+/// <summary>The process that runs one backup task. Its last line of output is the result.</summary>
 [SupportedOSPlatform("linux")]
 public static class BackupProcess
 {
-    /// <param name="environment">Of this process, which has the order, the place and its key.</param>
+    /// <param name="environment">Reads this process's environment, which holds the task, the repository and its key.</param>
     /// <param name="say">Prints a line.</param>
-    /// <param name="around">What is done to the component meanwhile; null for nothing.</param>
-    /// <param name="cancel">Ends it.</param>
+    /// <param name="around">The component's hooks, or null if it has none.</param>
     /// <returns>The exit code.</returns>
     public static async Task<int> RunAsync(Func<string, string?> environment, Action<string> say, ISurroundings? around, CancellationToken cancel)
     {
@@ -43,7 +42,7 @@ public static class BackupProcess
                 BackupOrder.Tidy => await new Tidying(repository) { Subjects = order.Subjects ?? BackupSubjects.Unknown }
                     .RunAsync(order.Subject, order.Keep, Now(), cancel).ConfigureAwait(false),
                 BackupOrder.Forget => await new Forgetting(repository, say).RunAsync(order, Now(), cancel).ConfigureAwait(false),
-                _ => throw new JsonException($"'{order.Action}' is nothing that this version does."),
+                _ => throw new JsonException($"This version does not support the backup action '{order.Action}'."),
             });
             return 0;
 
@@ -61,7 +60,9 @@ public static class BackupProcess
         }
     }
 
-    /// <summary>Others are waited for first, so that writes are not held meanwhile.</summary>
+    /// <summary>
+    /// Waits for other users of the repository first, so that the component's writes are not blocked during that wait.
+    /// </summary>
     internal static async Task<string> SaveAsync(Saving saving, BackupOrder order, string folder, ISurroundings? around, Action<string> say, CancellationToken cancel)
     {
         await saving.WaitAsync(cancel).ConfigureAwait(false);
@@ -74,7 +75,7 @@ public static class BackupProcess
                 return saved;
             }
 
-            say($"it is saved without a copy of one moment: {why}");
+            say($"backing up without a point-in-time snapshot: {why}");
         }
 
         var tagged = order with { Tags = [.. order.Tags, order.IsWritten ? SavedCopy.TornTag : SavedCopy.OneMomentTag] };
@@ -92,7 +93,7 @@ public static class BackupProcess
         }
         finally
         {
-            // What fails after the backup was made does not undo it, and the next one builds on it.
+            // A failure after the backup was stored does not undo the backup, and the next one builds on it.
             unseen.Mark();
         }
     }

@@ -2,32 +2,34 @@ using System.Runtime.Versioning;
 
 namespace Pryvd.Backup;
 
-/// <summary>What is kept in a place. It needs no daemon, so it also works when the cluster is gone.</summary>
+/// <summary>
+/// Lists, restores and deletes the backups in a repository. Needs no daemon, so it also works after the cluster is lost.
+/// </summary>
 public sealed class Copies(Repository repository)
 {
-    /// <summary>As many ids fit into one command line.</summary>
+    /// <summary>Maximum number of backup ids on one command line.</summary>
     private const int MostAtOnce = 500;
 
-    /// <summary>How long the place may take to answer.</summary>
+    /// <summary>How long the repository may take to respond.</summary>
     public TimeSpan Patience { get; init; } = Restic.LongestOpening;
 
-    /// <summary>All of them, the newest first.</summary>
-    /// <exception cref="ResticException">The place cannot be read.</exception>
+    /// <summary>Lists all backups, newest first.</summary>
+    /// <exception cref="ResticException">The repository cannot be read.</exception>
     public async Task<IReadOnlyList<SavedCopy>> ListAsync(CancellationToken cancel)
     {
-        // A long list may take its time, once it is known that somebody answers.
+        // Only the connection check has a timeout, because listing many backups can take long.
         await OpenAsync(cancel).ConfigureAwait(false);
         return SavedCopy.ReadAll(await new Restic(repository).AskAsync(["snapshots", "--json", "--no-lock"], cancel).ConfigureAwait(false));
     }
 
-    /// <summary>Brings one into a new folder.</summary>
-    /// <returns>Its size, for people.</returns>
-    /// <exception cref="ResticException">It cannot be had whole, and the folder is gone.</exception>
+    /// <summary>Restores one backup into a new folder.</summary>
+    /// <returns>A readable summary with the size.</returns>
+    /// <exception cref="ResticException">The backup could not be restored completely; the folder has been deleted.</exception>
     [SupportedOSPlatform("linux")]
     public Task<string> FetchAsync(string id, string folder, Action<string> say, CancellationToken cancel) => new Fetching(repository, say).RunAsync(id, folder, cancel);
 
-    /// <summary>Whether there are backups at the place, or none yet.</summary>
-    /// <exception cref="ResticException">It cannot be opened.</exception>
+    /// <summary>Returns whether the repository has been initialized.</summary>
+    /// <exception cref="ResticException">The repository cannot be opened.</exception>
     public async Task<bool> IsThereAsync(CancellationToken cancel)
     {
         try
@@ -41,12 +43,15 @@ public sealed class Copies(Repository repository)
         }
     }
 
-    /// <summary>Makes the place. Only <c>backup setup</c> does, so that a disk that is not mounted is never taken for a new one.</summary>
-    /// <exception cref="ResticException">It cannot be made.</exception>
+    /// <summary>
+    /// Initializes the repository. Only <c>backup setup</c> does this, so that an unmounted disk is never mistaken for a new
+    /// repository.
+    /// </summary>
+    /// <exception cref="ResticException">The repository cannot be created.</exception>
     public Task MakeAsync(CancellationToken cancel) => new Restic(repository) { Patience = Patience }.AskAsync(["init"], cancel);
 
-    /// <summary>Deletes backups, and then the pieces that no other one needs, also those that an interrupted deletion has left.</summary>
-    /// <exception cref="ResticException">Some may still be there.</exception>
+    /// <summary>Deletes backups, then prunes unreferenced chunks, including those left by an interrupted deletion.</summary>
+    /// <exception cref="ResticException">Some backups may still exist.</exception>
     public async Task DeleteAsync(IEnumerable<SavedCopy> copies, Action<string> say, CancellationToken cancel)
     {
         await OpenAsync(cancel).ConfigureAwait(false);

@@ -7,12 +7,14 @@ using Pryvd.Model;
 
 namespace Pryvd.Backup;
 
-/// <summary>Brings one backup into a folder of its own. Restic checks every piece against its hash, and each file again after it was written.</summary>
+/// <summary>
+/// Restores one backup into its own folder. Restic verifies every chunk against its hash, and every file again after writing it.
+/// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed class Fetching(Repository repository, Action<string> say)
 {
-    /// <returns>What was brought, for people.</returns>
-    /// <exception cref="ResticException">It cannot be had whole. The folder is gone.</exception>
+    /// <returns>A readable summary with the size and duration.</returns>
+    /// <exception cref="ResticException">The backup could not be restored completely; the folder has been deleted.</exception>
     public async Task<string> RunAsync(string copy, string target, CancellationToken cancel)
     {
         var began = Stopwatch.GetTimestamp();
@@ -25,7 +27,7 @@ internal sealed class Fetching(Repository repository, Action<string> say)
         {
             if (free < size + RoomWatch.Kept)
             {
-                throw new ResticException($"There is no room for {Quantities.Show(size)} on the disk of {target}: {Quantities.Show(free)} are free, of which {Quantities.Show(RoomWatch.Kept)} are left to this node. Free some space there.");
+                throw new ResticException($"Not enough space for {Quantities.Show(size)} on the disk of {target}: {Quantities.Show(free)} are free, of which {Quantities.Show(RoomWatch.Kept)} are reserved for this node. Free some space there.");
             }
 
             var restic = new Restic(repository) { Look = process => say($"{Math.Min(0.99, (new ProcessTraffic(process).Written() ?? 0) / (double)Math.Max(1, size)):P0} of {Quantities.Show(size)}") };
@@ -37,7 +39,7 @@ internal sealed class Fetching(Repository repository, Action<string> say)
             }
             catch (OperationCanceledException) when (room.Refusal is not null)
             {
-                throw new ResticException($"The backup was not brought whole: {room.Refusal}. Free some space there.");
+                throw new ResticException($"The backup could not be restored completely: {room.Refusal}. Free some space there.");
             }
 
             return string.Create(CultureInfo.InvariantCulture, $"{Quantities.Show(size)} in {Stopwatch.GetElapsedTime(began).TotalSeconds:0.#} s");
@@ -49,7 +51,7 @@ internal sealed class Fetching(Repository repository, Action<string> say)
         }
     }
 
-    /// <summary>What it took when it was saved.</summary>
+    /// <summary>Returns the disk usage that was recorded when the backup was created.</summary>
     private async Task<long?> NotedSizeAsync(string copy, CancellationToken cancel) =>
         SavedCopy.ReadAll(await new Restic(repository).AskAsync(["snapshots", "--json", "--no-lock", copy], cancel).ConfigureAwait(false)) is [{ Size: { } size }] ? size : null;
 

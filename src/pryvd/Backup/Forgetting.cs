@@ -3,14 +3,15 @@ using Pryvd.Model;
 
 namespace Pryvd.Backup;
 
-/// <summary>Deletes all backups of one user, and finds those of whole instances that may have the user's data, too.</summary>
+/// <summary>Deletes all backups of one user, and finds the instance backups that may still contain the user's data.</summary>
 internal sealed class Forgetting(Repository repository, Action<string> say)
 {
-    /// <summary>Between the parts of the answer, which is one line.</summary>
+    /// <summary>Separates the fields of the one-line result.</summary>
     public const char Separator = ';';
 
-    /// <returns>How many were deleted. Then for each instance until when there are its backups, in milliseconds since 1970 (0 for no known time), and how many there are.</returns>
-    /// <exception cref="ResticException">Some may still be there.</exception>
+    /// <returns>The number of deleted backups, followed for each instance by the expiry of its backups in Unix milliseconds (0 if
+    /// unknown) and their count.</returns>
+    /// <exception cref="ResticException">Some backups may still exist.</exception>
     public async Task<string> RunAsync(BackupOrder order, DateTimeOffset now, CancellationToken cancel)
     {
         var copies = new Copies(repository);

@@ -3,20 +3,21 @@ using Pryvd.Model;
 
 namespace Pryvd.Backup;
 
-/// <summary>From the place that people name to what restic needs to reach it.</summary>
+/// <summary>Translates a configured backup location into the settings that restic needs to reach it.</summary>
 public static class Places
 {
-    /// <summary>The stream between nodes that leads to a folder of one of them.</summary>
+    /// <summary>Name of the node-to-node stream that gives access to a backup folder on one node.</summary>
     public const string StoreStream = "store";
 
-    /// <summary>Where that folder is for those who come by the stream.</summary>
+    /// <summary>Path of the backup folder as seen through the stream.</summary>
     public const string InsideStore = "/backups";
 
-    /// <param name="to">A folder, NODE:FOLDER, or a repository as restic writes it. A password in it may be masked.</param>
-    /// <param name="environment">Its key and credentials. <see cref="Repository.PlaceVariable"/> has the place with its password.</param>
-    /// <param name="rate">Bytes a second; 0 for no bound.</param>
-    /// <param name="self">Name of this node; null where there is no cluster.</param>
-    /// <param name="joining">The command that joins with another node (<c>pryvd stream</c>), without its arguments.</param>
+    /// <param name="to">A folder, NODE:FOLDER, or a restic repository string. A password in it may be masked.</param>
+    /// <param name="environment">The key and credentials. <see cref="Repository.PlaceVariable"/> holds the location with its
+    /// password.</param>
+    /// <param name="rate">Bandwidth limit in bytes per second, or 0 for none.</param>
+    /// <param name="self">Name of this node, or null outside a cluster.</param>
+    /// <param name="joining">The command that connects to another node (<c>pryvd stream</c>), without arguments.</param>
     public static Repository Open(string to, IReadOnlyDictionary<string, string> environment, long rate, string? self = null, string joining = "")
     {
         var kibibytes = Math.Max(1, rate >> 10).ToString(CultureInfo.InvariantCulture);
@@ -35,18 +36,18 @@ public static class Places
         return new Repository(name, new Dictionary<string, string>(environment, StringComparer.Ordinal) { [Repository.PlaceVariable] = place, [Repository.NameVariable] = name }, options);
     }
 
-    /// <summary>Why backups cannot go there, or null.</summary>
+    /// <summary>Returns an error message if the location is invalid, otherwise null.</summary>
     public static string? Problem(string to) =>
         to.StartsWith('/') || NodeOf(to) is not null || (to.Contains(':', StringComparison.Ordinal) && BackupSettings.Schemes.Contains(to.Split(':')[0])) ? null
-        : $"'{Clip.To(BackupSettings.Masked(to), 200)}' is no place for backups: it is the absolute path of a folder that all nodes mount, NODE:/FOLDER for a folder of one node, or a place as restic writes it, such as s3:https://s3.example/bucket.";
+        : $"'{Clip.To(BackupSettings.Masked(to), 200)}' is not a valid backup location: use the absolute path of a folder that all nodes mount, NODE:/FOLDER for a folder on one node, or a restic repository such as s3:https://s3.example/bucket.";
 
     /// <inheritdoc cref="BackupSettings.NodeOf"/>
     public static string? NodeOf(string to) => BackupSettings.NodeOf(to);
 
-    /// <summary>The folder, if it is one of this node.</summary>
+    /// <summary>Returns the folder if the location is on this node, otherwise null.</summary>
     public static string? FolderOn(string to, string? self) => NodeOf(to) is { } node && node == self ? to[(node.Length + 1)..] : null;
 
-    /// <summary>Name and a part of the id, under which copies of a cluster are found.</summary>
+    /// <summary>Returns the label of a cluster's backups: its name and the start of its id.</summary>
     public static string NameOf(ClusterInfo cluster) => NameOf(cluster.Name, cluster.Id);
 
     public static string NameOf(string cluster, string id) => $"{cluster}-{id[..Math.Min(8, id.Length)]}";

@@ -3,16 +3,16 @@ using System.Globalization;
 
 namespace Pryvd.Backup;
 
-/// <summary>What a process reads and writes, as the kernel counts it: files, pipes and connections alike.</summary>
+/// <summary>Reads the kernel's I/O counters of a process, which cover files, pipes and sockets.</summary>
 internal sealed class ProcessTraffic(int process)
 {
-    /// <summary>Restic also writes how far it is, which is less in any time that matters.</summary>
+    /// <summary>Less I/O than this counts as idle, because a stalled restic still writes its progress output.</summary>
     private const long Least = 1 << 20;
 
     private long _known;
     private long _since = Stopwatch.GetTimestamp();
 
-    /// <summary>For how long it has moved hardly anything.</summary>
+    /// <summary>Returns how long the process has done almost no I/O.</summary>
     public TimeSpan Silence()
     {
         var moved = Count("rchar:") + Count("wchar:");
@@ -24,7 +24,7 @@ internal sealed class ProcessTraffic(int process)
         return Stopwatch.GetElapsedTime(_since);
     }
 
-    /// <summary>Bytes that it has written so far; null when that cannot be known.</summary>
+    /// <summary>Returns the bytes written so far, or null if the counter cannot be read.</summary>
     public long? Written() => Count("wchar:");
 
     private long? Count(string name)

@@ -6,18 +6,18 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Backup;
 
-/// <summary>Runs restic, the program that keeps backups: encrypted, in pieces that are stored once, in a format that outlives pryvd.</summary>
+/// <summary>Runs restic, which stores backups encrypted and deduplicated, in a format that does not depend on pryvd.</summary>
 internal sealed class Restic(Repository repository)
 {
-    /// <summary>Exit code of a backup that is there, but lacks files that could not be read.</summary>
+    /// <summary>Exit code for a backup that was stored but lacks unreadable files.</summary>
     private const int Incomplete = 3;
 
     private const int MaxErrors = 4_096;
 
-    /// <summary>Time to remove its locks when it is told to end.</summary>
+    /// <summary>Time that restic gets to remove its locks after SIGTERM.</summary>
     private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(10);
 
-    /// <summary>Any place opens within this time.</summary>
+    /// <summary>Timeout for opening any kind of repository.</summary>
     public static readonly TimeSpan LongestOpening = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(5);
@@ -25,38 +25,41 @@ internal sealed class Restic(Repository repository)
     private static readonly TimeSpan LockPause = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long others are waited for, such as the deletion of old backups, which has the place to itself. Living processes renew their locks, and after half
-    /// an hour without that restic takes also one of another machine for left behind.
+    /// How long to wait for an exclusive lock of another process, such as a prune. Running processes renew their locks. Restic
+    /// treats a lock as stale after 30 minutes without renewal, even one from another machine.
     /// </summary>
     private static readonly TimeSpan LockPatience = TimeSpan.FromMinutes(35);
 
-    /// <summary>Of what stands around a command, restic gets this much, to find programs and folders.</summary>
+    /// <summary>The only inherited environment variables. Restic needs them to find programs and folders.</summary>
     private static readonly string[] Surroundings = ["PATH", "HOME", "USER", "TMPDIR", "XDG_CACHE_HOME", "DOTNET_ROOT"];
 
-    /// <summary>How long the place may take for all that is asked; by itself restic waits for ever for a server that takes a call and does not answer.</summary>
+    /// <summary>
+    /// Timeout for the whole command. Restic itself waits forever for a server that accepts a connection and never responds.
+    /// </summary>
     public TimeSpan Patience { get; init; } = Timeout.InfiniteTimeSpan;
 
-    /// <summary>How long it may read and write nothing: as long as it tries again by itself where a place says that it fails.</summary>
+    /// <summary>
+    /// How long restic may do no I/O. This matches how long restic itself retries when a repository returns errors.
+    /// </summary>
     public TimeSpan LongestSilence { get; init; } = TimeSpan.FromMinutes(15);
 
-    /// <summary>Called every few seconds with the id of the process.</summary>
+    /// <summary>Called every few seconds with the process id.</summary>
     public Action<int> Look { get; init; } = _ => { };
 
-    /// <summary>Told once when others are waited for.</summary>
+    /// <summary>Called once if restic has to wait for another process's lock.</summary>
     public Action<string> Say { get; init; } = _ => { };
 
-    /// <summary>What it reads from its standard input. Unlike arguments, nobody else on the machine sees that.</summary>
+    /// <summary>Text for restic's standard input. Unlike arguments, it is not visible to other local users.</summary>
     public string Input { get; init; } = "";
 
-    /// <summary>Whether a backup is ended at the first file that cannot be read, before restic keeps it without that file.</summary>
+    /// <summary>Whether to abort a backup at the first unreadable file, before restic stores it without that file.</summary>
     public bool EndsAtUnread { get; init; }
 
-    /// <param name="arguments">A command of restic, and what belongs to it.</param>
-    /// <param name="folder">Where it runs.</param>
-    /// <param name="hear">Gets each line of its output.</param>
-    /// <param name="cancel">Ends it.</param>
-    /// <returns>What it said of files that could not be read, and that the backup lacks; empty for none.</returns>
-    /// <exception cref="ResticException">It failed.</exception>
+    /// <param name="arguments">A restic command and its arguments.</param>
+    /// <param name="folder">The working directory.</param>
+    /// <param name="hear">Receives each line of standard output.</param>
+    /// <returns>Restic's errors about unreadable files that the backup lacks, or an empty string.</returns>
+    /// <exception cref="ResticException">Restic failed.</exception>
     public async Task<string> RunAsync(IReadOnlyList<string> arguments, string folder, Action<string> hear, CancellationToken cancel)
     {
         for (var (began, tries) = (Stopwatch.GetTimestamp(), 0); ; tries++)
@@ -67,17 +70,17 @@ internal sealed class Restic(Repository repository)
             }
             catch (ResticException closed) when (closed.IsReadOnly && OnlyReads(arguments))
             {
-                // Locks keep others from deleting what is read, and where nobody can write, nobody deletes.
+                // The lock only protects against deletion, and a read-only repository cannot be deleted from.
                 arguments = [.. arguments, "--no-lock"];
             }
             catch (ResticException busy) when (busy.IsLocked && Stopwatch.GetElapsedTime(began) < LockPatience)
             {
                 if (tries == 1)
                 {
-                    Say($"waits until nobody else works on {repository.Place}");
+                    Say($"waiting for another process to finish with {repository.Place}");
                 }
 
-                // It has done nothing yet. This removes only locks whose process is dead.
+                // The command has changed nothing yet. Unlock removes only the locks of dead processes.
                 await OnceAsync(["unlock"], "/", _ => { }, cancel).ConfigureAwait(false);
                 await Task.Delay(LockPause, cancel).ConfigureAwait(false);
             }
@@ -99,7 +102,7 @@ internal sealed class Restic(Repository repository)
             Keep(errors, line);
             isDeletionRefused |= arguments[0] is "forget" or "prune" && ResticWords.IsDeletionRefused(line);
 
-            // It would try to write for a quarter of an hour.
+            // Stop early, because restic would retry the write for 15 minutes.
             isReadOnly |= ResticWords.IsReadOnly(line);
             isUnread |= EndsAtUnread && ResticWords.IsUnread(line);
             if (isReadOnly || isUnread)
@@ -128,9 +131,17 @@ internal sealed class Restic(Repository repository)
             await EndAsync(process).ConfigureAwait(false);
             given.ThrowIfCancellationRequested();
             await listening.ConfigureAwait(false);
-            return isUnread ? errors.ToString()
-                : isReadOnly ? throw new ResticException($"{repository.Place} can only be read, so nothing can be saved or deleted there.") { IsReadOnly = true }
-                : throw new ResticException(ResticWords.Silent(errors.ToString(), repository.Place, patience));
+            if (isUnread)
+            {
+                return errors.ToString();
+            }
+
+            if (isReadOnly)
+            {
+                throw new ResticException($"{repository.Place} is read-only, so nothing can be saved or deleted there.") { IsReadOnly = true };
+            }
+
+            throw new ResticException(ResticWords.Silent(errors.ToString(), repository.Place, patience));
         }
 
         await listening.ConfigureAwait(false);
@@ -146,14 +157,14 @@ internal sealed class Restic(Repository repository)
         };
     }
 
-    /// <summary>As its arguments have it. Restic takes it for a time of the zone in which it runs, which is always UTC.</summary>
+    /// <summary>Formats a time for restic's arguments. Restic reads it as local time, and always runs with TZ=UTC.</summary>
     public static string Time(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
 
-    /// <summary>Returns when nobody has the place to himself.</summary>
-    /// <exception cref="ResticException">It cannot be opened, or somebody works there for too long.</exception>
+    /// <summary>Waits until no other process holds an exclusive lock on the repository.</summary>
+    /// <exception cref="ResticException">The repository cannot be opened, or stays locked for too long.</exception>
     public Task WaitAsync(CancellationToken cancel) => AskAsync(["cat", "config"], cancel);
 
-    /// <summary>The same for a short answer.</summary>
+    /// <summary>Runs a command with short output and returns that output.</summary>
     public async Task<string> AskAsync(IReadOnlyList<string> arguments, CancellationToken cancel)
     {
         var answer = new StringBuilder();
@@ -182,11 +193,14 @@ internal sealed class Restic(Repository repository)
         }
         catch (Win32Exception)
         {
-            throw new ResticException($"restic, which keeps the backups, is not installed on {Environment.MachineName}: 'apt-get install restic' or 'dnf install restic' there, and try again.");
+            throw new ResticException($"Backups need restic, which is not installed on {Environment.MachineName}: run 'apt-get install restic' or 'dnf install restic' there, and try again.");
         }
     }
 
-    /// <summary>Restic prefers another form of a variable: a key in the file of RESTIC_PASSWORD_FILE wins over the one in RESTIC_PASSWORD.</summary>
+    /// <summary>
+    /// Returns whether a variable must be removed from restic's environment. Some forms override ours: RESTIC_PASSWORD_FILE takes
+    /// precedence over RESTIC_PASSWORD.
+    /// </summary>
     private bool IsForeign(string variable) => repository.TakesSurroundings
         ? repository.Environment.Keys.Any(name => variable == $"{name}_FILE" || variable == $"{name}_COMMAND")
         : !Surroundings.Contains(variable);
@@ -200,7 +214,7 @@ internal sealed class Restic(Repository repository)
         }
         catch (IOException)
         {
-            // It has ended already, and says itself why.
+            // Restic has already exited and reports the reason itself.
         }
     }
 
@@ -212,7 +226,7 @@ internal sealed class Restic(Repository repository)
         }
     }
 
-    /// <summary>The last words say what went wrong.</summary>
+    /// <summary>Keeps only the end of the error output, which usually names the cause.</summary>
     private static void Keep(StringBuilder errors, string line)
     {
         if (ResticWords.Said(line) is { } said)

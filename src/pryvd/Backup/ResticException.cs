@@ -1,14 +1,14 @@
 namespace Pryvd.Backup;
 
-/// <summary>restic did not do what was asked. The message says why and what to do, for people.</summary>
+/// <summary>A restic command failed. The message tells the user why, and what to do.</summary>
 public sealed class ResticException(string message) : Exception(message)
 {
-    /// <summary>There are no backups at the place at all.</summary>
+    /// <summary>No repository exists at the location.</summary>
     public bool IsMissing { get; init; }
 
-    /// <summary>Nobody can write there, and nothing was done.</summary>
+    /// <summary>The repository is read-only, and nothing was changed.</summary>
     public bool IsReadOnly { get; init; }
 
-    /// <summary>Somebody else works there, and nothing was done.</summary>
+    /// <summary>Another process has locked the repository, and nothing was changed.</summary>
     public bool IsLocked { get; init; }
 }

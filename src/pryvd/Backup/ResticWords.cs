@@ -5,61 +5,79 @@ using Pryvd.Model;
 
 namespace Pryvd.Backup;
 
-/// <summary>What restic says, as operators of a cluster need it.</summary>
+/// <summary>Parses restic's output and turns its errors into messages for cluster operators.</summary>
 internal static partial class ResticWords
 {
     private const int LastWords = 400;
 
-    /// <summary>The file that each place has. It may be missing, or the place does not answer.</summary>
+    /// <summary>
+    /// Every repository has a config file. This error means that the file is missing or the repository does not respond.
+    /// </summary>
     private const string NoConfig = "unable to open config file: ";
 
     private const string NoPlace = "unable to open repository at ";
 
     private const string Locked = "already locked";
 
-    /// <summary>Of folders, of servers that are reached by sftp, and of buckets.</summary>
+    /// <summary>The errors with which folders, SFTP servers and buckets deny a write.</summary>
     private static readonly string[] Refusals = ["read-only file system", "operation not permitted", "permission denied", "access denied", "accessdenied", "403 forbidden"];
 
-    /// <summary>It was told to end.</summary>
+    /// <summary>Prefix of the line that restic prints when a signal stops it.</summary>
     private const string Told = "signal ";
 
     private const string SomeUnread = "at least one source file could not be read";
 
-    /// <summary>errno of a file that is not there, and how Go words it.</summary>
+    /// <summary>ENOENT. The next constant is Go's text for the same error.</summary>
     private const int NotThere = 2;
 
     private const string NotThereText = "no such file or directory";
 
-    /// <summary>In place of bytes of a name that are no text.</summary>
+    /// <summary>Replaces the bytes of a file name that are not valid UTF-8.</summary>
     private const char NoText = '\uFFFD';
 
     private static readonly (string Said, Func<string, string> Meaning)[] Known =
     [
-        ("wrong password", place => $"The key does not open the backups at {place}. Take the one that 'pryvd backup setup' printed."),
-        (Locked, place => $"Somebody else works on {place} just now. Try again in a while; 'restic unlock' removes a lock whose owner is gone."),
+        ("wrong password", place => $"The key does not open the backups at {place}. Use the key that 'pryvd backup setup' printed."),
+        (Locked, place => $"Another process is using {place}. Try again later; 'restic unlock' removes the lock of a process that no longer runs."),
         ("no space left on device", place => $"The disk is full. Free some space at {place}, or on this machine."),
         ("Insufficient Storage", place => $"The server of {place} is full. Free some space there."),
         ("StorageFull", place => $"The server of {place} is full. Free some space there."),
     ];
 
-    /// <summary>The reason of a failure, and the remedy where it is known.</summary>
+    /// <summary>Returns the cause of a failure and, if known, the remedy.</summary>
     public static string Explain(string errors, string place)
     {
         var last = Last(errors);
-        return Explained(errors, place) is { } known ? known
-            : IsMissing(errors) ? $"There are no backups at {place}. If it is a folder of another machine, look whether it is mounted here; 'pryvd backup setup' makes a new place."
-            : Unopened(errors) is { } reason ? Unreachable(place, reason)
-            : last.Length == 0 ? $"restic was ended before it was done with {place}."
-            : $"restic failed at {place}: {BackupSettings.Masked(last)}";
+        if (Explained(errors, place) is { } known)
+        {
+            return known;
+        }
+
+        if (IsMissing(errors))
+        {
+            return $"There are no backups at {place}. If it is a folder of another machine, check that it is mounted here; 'pryvd backup setup' creates a new repository.";
+        }
+
+        if (Unopened(errors) is { } reason)
+        {
+            return Unreachable(place, reason);
+        }
+
+        return last.Length == 0 ? $"restic was terminated before it finished with {place}." : $"restic failed at {place}: {BackupSettings.Masked(last)}";
     }
 
     private static string? Explained(string errors, string place) =>
         Array.Find(Known, item => errors.Contains(item.Said, StringComparison.OrdinalIgnoreCase)).Meaning?.Invoke(place);
 
-    /// <summary>Whether a line says that nobody can write to the place: not even the lock with which all else begins.</summary>
+    /// <summary>
+    /// Returns whether a line shows that the repository is read-only: even the lock file, which restic writes first, was denied.
+    /// </summary>
     public static bool IsReadOnly(string line) => line.Contains("<lock/", StringComparison.Ordinal) && Array.Exists(Refusals, refusal => line.Contains(refusal, StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>Whether a line says that the backup will lack a file. Errors of the scan, which only counts files for the progress, say nothing of that.</summary>
+    /// <summary>
+    /// Returns whether a line shows that the backup will lack a file. Errors of the scan phase do not count, because the scan
+    /// only counts files for the progress display.
+    /// </summary>
     public static bool IsUnread(string line) => Message(line, "error") is { } message && message.TryGetProperty("during", out var during) && during.ValueEquals("archival") && !IsVanished(line);
 
     /// <summary>Whether a line says that a file of the repository could not be deleted.</summary>
@@ -67,45 +85,65 @@ internal static partial class ResticWords
 
     public static bool IsLocked(string errors) => errors.Contains(Locked, StringComparison.Ordinal);
 
-    /// <summary>Whether the place answers and has no backups.</summary>
+    /// <summary>Returns whether the location responds but contains no repository.</summary>
     public static bool IsMissing(string errors) => After(NoConfig, errors) is { } reason && NotThereWords().IsMatch(reason);
 
-    /// <summary>What is said of a place of which nobody knows whether it has backups.</summary>
+    /// <summary>Returns the message for an unreachable repository, whose backups may still be intact.</summary>
     public static string Unreachable(string place, string reason) =>
-        $"{place} cannot be reached: {BackupSettings.Masked(reason)}. Its backups may all be there: look whether it runs and whether this machine gets to it, and try again.";
+        $"{place} cannot be reached: {BackupSettings.Masked(reason)}. Its backups may be intact: check that it is running and reachable from this machine, and try again.";
 
-    /// <summary>What is said of one that was waited for in vain.</summary>
+    /// <summary>Returns the message for a repository that timed out.</summary>
     public static string Silent(string errors, string place, TimeSpan patience) =>
         Explained(errors, place) ?? Unreachable(place, $"no answer within {patience.TotalSeconds:0.#} s{(Last(errors) is { Length: > 0 } last ? $" ({last})" : "")}");
 
     private static string? Unopened(string errors) => After(NoConfig, errors) ?? (errors.Contains(NoPlace, StringComparison.Ordinal) ? Last(errors) : null);
 
-    /// <summary>The rest of a line; null where nothing says so.</summary>
+    /// <summary>Returns the rest of the line after the given text, or null if the text does not occur.</summary>
     private static string? After(string words, string errors) =>
         errors.IndexOf(words, StringComparison.Ordinal) is >= 0 and var at ? errors[(at + words.Length)..].Split('\n')[0].Trim() : null;
 
-    /// <summary>Each kind of place has its own words for a file that is not there.</summary>
+    /// <summary>Each storage backend reports a missing file in different words.</summary>
     [GeneratedRegex(@"no such (file|key|bucket|container)|not exist|doesn't exist|not found|(\(|: )404\b", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex NotThereWords();
 
-    /// <summary>The end of what it said, on one line.</summary>
+    /// <summary>Returns the end of the error output as one line.</summary>
     public static string Last(string errors)
     {
         var line = string.Join(" | ", errors.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Distinct(StringComparer.Ordinal));
         return line[Math.Max(0, line.Length - LastWords)..];
     }
 
-    /// <summary>What one of its lines on errors says to people; null for nothing.</summary>
-    public static string? Said(string line) => line.Contains(SomeUnread, StringComparison.Ordinal) || line.StartsWith(Told, StringComparison.Ordinal) || IsVanished(line) ? null
-        : Message(line, "exit_error") is { } end && end.TryGetProperty("message", out var last) ? last.GetString()
-        : Message(line, "error") is { } message && message.TryGetProperty("error", out var error) && error.ValueKind == JsonValueKind.Object ? error.TryGetProperty("message", out var text) ? text.GetString()
-            : error.Number("Err") is > 0 and var code && message.TryGetProperty("item", out var item) ? $"{item.GetString()}: {Marshal.GetPInvokeErrorMessage((int)code)}"
-            : line
-        : line;
+    /// <summary>Extracts the readable message from a line of error output. Returns null if the line should be ignored.</summary>
+    public static string? Said(string line)
+    {
+        if (line.Contains(SomeUnread, StringComparison.Ordinal) || line.StartsWith(Told, StringComparison.Ordinal) || IsVanished(line))
+        {
+            return null;
+        }
+
+        if (Message(line, "exit_error") is { } end && end.TryGetProperty("message", out var last))
+        {
+            return last.GetString();
+        }
+
+        if (Message(line, "error") is not { } message || !message.TryGetProperty("error", out var error) || error.ValueKind != JsonValueKind.Object)
+        {
+            return line;
+        }
+
+        if (error.TryGetProperty("message", out var text))
+        {
+            return text.GetString();
+        }
+
+        var code = error.Number("Err");
+        return code > 0 && message.TryGetProperty("item", out var item) ? $"{item.GetString()}: {Marshal.GetPInvokeErrorMessage((int)code)}" : line;
+    }
 
     /// <summary>
-    /// Whether somebody deleted a file meanwhile. A backup of data in use lacks such files, as it would a second later. Up to 0.17.0 restic prints the error
-    /// of the system, or of a folder nothing at all; from 0.17.1 on its text.
+    /// Returns whether the error is about a file that was deleted during the backup. This is harmless, because a backup a second
+    /// later would lack the file too. Up to 0.17.0 restic prints the errno, or nothing for a folder; from 0.17.1 it prints the
+    /// error text.
     /// </summary>
     private static bool IsVanished(string line) =>
         Message(line, "error") is { } message && message.TryGetProperty("error", out var error) && error.ValueKind == JsonValueKind.Object
@@ -113,20 +151,20 @@ internal static partial class ResticWords
             || (error.TryGetProperty("message", out var text) && text.GetString()!.EndsWith(NotThereText, StringComparison.Ordinal))
             || (!error.EnumerateObject().Any() && message.TryGetProperty("item", out var item) && item.GetString() is { } path && !path.Contains(NoText, StringComparison.Ordinal) && !Path.Exists(path)));
 
-    /// <summary>The first version that leaves out what has only zeros when it writes files.</summary>
+    /// <summary>The first restic version that can restore sparse files.</summary>
     private static readonly Version Sparse = new(0, 15);
 
     private static readonly Version IgnoringChanges = new(0, 12);
 
-    /// <param name="version">What <c>restic version</c> prints.</param>
+    /// <param name="version">The output of <c>restic version</c>.</param>
     public static bool WritesSparse(string version) => IsFrom(Sparse, version);
 
-    /// <summary>Whether it can leave the time out of account that the kernel sets.</summary>
+    /// <summary>Returns whether this restic version can ignore a file's ctime.</summary>
     public static bool CanIgnoreChanges(string version) => IsFrom(IgnoringChanges, version);
 
     private static bool IsFrom(Version first, string version) => version.Split(' ') is [_, var number, ..] && Version.TryParse(number.Split('-', '+')[0], out var known) && known >= first;
 
-    /// <summary>A line of JSON of one type; null for any other line.</summary>
+    /// <summary>Parses a JSON line with the given message type. Returns null for any other line.</summary>
     public static JsonElement? Message(string line, string type)
     {
         try
@@ -140,6 +178,6 @@ internal static partial class ResticWords
         }
     }
 
-    /// <summary>A number that may be left out, as restic does with zeros.</summary>
+    /// <summary>Reads a numeric property. Returns 0 if it is missing, because restic omits zeros.</summary>
     public static double Number(this JsonElement message, string name) => message.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.Number ? value.GetDouble() : 0;
 }

@@ -5,7 +5,7 @@ namespace Pryvd.Backup;
 /// <summary>Decides which backups are deleted, and predicts when. Both use <see cref="BackupSeries.Thin"/>.</summary>
 public static class Retention
 {
-    /// <summary>Hourly backups of eleven years; whoever keeps them for longer gets no date.</summary>
+    /// <summary>About eleven years of hourly backups. A policy that retains backups for longer gets no expiry date.</summary>
     private const int MostFuture = 100_000;
 
     /// <summary>The last backup of a deleted component, and the last incomplete one, are kept at least this long.</summary>

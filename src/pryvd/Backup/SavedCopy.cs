@@ -6,38 +6,43 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Backup;
 
-/// <summary>One backup, as it stands in its place.</summary>
-/// <param name="Id">Restic's, in full.</param>
-/// <param name="Subject">What was saved: an instance such as <c>core/1</c>, a user such as <c>user/core/ana</c>, or <see cref="ClusterSubject"/>.</param>
-/// <param name="Cluster">Name and id of the cluster that it came from.</param>
-/// <param name="Generation">Of the instance when it was saved.</param>
-/// <param name="Size">Bytes that it took of the disk, without the holes of sparse files; null where that was not noted.</param>
+/// <summary>One backup in a repository.</summary>
+/// <param name="Id">The full restic snapshot id.</param>
+/// <param name="Subject">What was backed up: an instance such as <c>core/1</c>, a user such as <c>user/core/ana</c>, or
+/// <see cref="ClusterSubject"/>.</param>
+/// <param name="Cluster">Name and id of the cluster that created the backup.</param>
+/// <param name="Generation">The instance's generation at the time of the backup.</param>
+/// <param name="Size">Disk usage in bytes, excluding the holes of sparse files, or null if not recorded.</param>
 public sealed record SavedCopy(string Id, string Subject, string Cluster, string Node, long Generation, DateTimeOffset Time, long? Size)
 {
-    /// <summary>What the cluster remembers, with its artifacts.</summary>
+    /// <summary>The subject of backups of the cluster's state and artifacts.</summary>
     public const string ClusterSubject = "cluster";
 
-    /// <summary>The file in it that <c>pryvd snapshot restore</c> takes.</summary>
+    /// <summary>The file in a cluster backup that <c>pryvd snapshot restore</c> accepts.</summary>
     public const string StateFile = "state.snapshot";
 
-    /// <summary>Before the host of one that lacks files, so that restic and older versions take it for something else.</summary>
+    /// <summary>
+    /// Host-name prefix of incomplete backups. It keeps restic and older versions from grouping them with complete ones.
+    /// </summary>
     public const string Incomplete = "incomplete:";
 
-    /// <summary>Whether it lacks files that could not be read. It is taken only by its id.</summary>
+    /// <summary>
+    /// Whether unreadable files are missing from the backup. Such a backup is restored only when requested by id.
+    /// </summary>
     public bool IsIncomplete { get; private init; }
 
-    /// <summary>The tag of a copy whose files are all of one moment.</summary>
+    /// <summary>Tag of a backup whose files are all from the same point in time.</summary>
     public const string OneMomentTag = MomentTag + "one";
 
-    /// <summary>The tag of one whose files were read one after the other while something wrote to them.</summary>
+    /// <summary>Tag of a backup whose files were read one by one while they were being modified.</summary>
     public const string TornTag = MomentTag + "none";
 
     private const string MomentTag = "moment:";
 
-    /// <summary>Null for backups of releases that did not say it.</summary>
+    /// <summary>Null for backups from releases that did not record consistency.</summary>
     public bool? IsOneMoment { get; private init; }
 
-    /// <summary>Of user/COMPONENT/NAME.</summary>
+    /// <summary>Number of segments in user/COMPONENT/NAME.</summary>
     private const int UserParts = 3;
 
     private const string ClusterTag = "cluster:";
@@ -48,23 +53,27 @@ public sealed record SavedCopy(string Id, string Subject, string Cluster, string
     public string ShortId => Id[..Math.Min(8, Id.Length)];
 
     /// <summary>
-    /// What stands in restic's field for a host, by which it finds the copy before: the subject. Everybody on the machine sees it while restic works, so
-    /// of users it is a number that only the key's owners can compute. The path that was saved ends with the subject, and only the key opens that.
+    /// Returns the value for restic's host field, which restic uses to find the parent backup. The value is visible to all local
+    /// users while restic runs, so a user's subject is replaced by an HMAC under the backup key. The subject itself is the end of
+    /// the saved path, which is encrypted.
     /// </summary>
     public static string HostOf(string subject, string key) => !IsUser(subject) ? subject
         : UserEvent.Subject + Convert.ToHexStringLower(HMACSHA256.HashData(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(subject)).AsSpan(0, 16));
 
-    /// <summary>What restic keeps with a copy, too.</summary>
+    /// <summary>Returns the tags that restic stores with a backup.</summary>
     public static IReadOnlyList<string> TagsOf(string cluster, string node, long generation) =>
         [ClusterTag + cluster, NodeTag + node, string.Create(CultureInfo.InvariantCulture, $"{GenerationTag}{generation}")];
 
     public static string SizeTagOf(long bytes) => string.Create(CultureInfo.InvariantCulture, $"{SizeTag}{bytes}");
 
-    /// <summary>Only copies of this cluster.</summary>
+    /// <summary>Returns the tag that selects the backups of one cluster.</summary>
     public static string TagOf(string cluster) => ClusterTag + cluster;
 
-    /// <summary>Reads what <c>restic snapshots --json</c> printed; the newest comes first. Copies that others keep in the same place are left out.</summary>
-    /// <exception cref="ResticException">It is no such list.</exception>
+    /// <summary>
+    /// Parses the output of <c>restic snapshots --json</c>, newest first. Skips snapshots that other programs store in the same
+    /// repository.
+    /// </summary>
+    /// <exception cref="ResticException">The output is not a snapshot list.</exception>
     public static IReadOnlyList<SavedCopy> ReadAll(string json)
     {
         try
@@ -74,7 +83,7 @@ public sealed record SavedCopy(string Id, string Subject, string Cluster, string
         }
         catch (Exception failure) when (failure is JsonException or InvalidOperationException or KeyNotFoundException or FormatException)
         {
-            throw new ResticException($"restic answered with something else than a list of backups: {failure.Message}");
+            throw new ResticException($"restic did not return a valid list of backups: {failure.Message}");
         }
     }
 

@@ -5,7 +5,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Backup;
 
-/// <summary>Makes one backup. What did not change since the one before is neither read nor sent again.</summary>
+/// <summary>Creates one backup. Files that are unchanged since the previous backup are neither read nor sent again.</summary>
 [SupportedOSPlatform("linux")]
 internal sealed class Saving(Repository repository, Action<string> say)
 {
@@ -14,18 +14,20 @@ internal sealed class Saving(Repository repository, Action<string> say)
     private JsonElement? _summary;
     private long _saidAt = Environment.TickCount64;
 
-    /// <summary>When backups are made, as the cluster knows it: by their times the oldest ones are deleted, and a machine's clock may be wrong.</summary>
+    /// <summary>
+    /// Supplies the cluster time for backup timestamps. Retention depends on these timestamps, and a machine's clock may be
+    /// wrong.
+    /// </summary>
     public Func<DateTimeOffset> Now { get; init; } = () => DateTimeOffset.UtcNow;
 
-    /// <summary>Returns when backups can be made.</summary>
-    /// <exception cref="ResticException">They cannot.</exception>
+    /// <summary>Waits until the repository can accept a backup.</summary>
+    /// <exception cref="ResticException">The repository is not available.</exception>
     public Task WaitAsync(CancellationToken cancel) => new Restic(repository) { Say = say, Patience = Restic.LongestOpening }.WaitAsync(cancel);
 
-    /// <param name="order">What to save.</param>
-    /// <param name="folder">Where its paths begin.</param>
-    /// <param name="before">A backup whose files are taken for unchanged by their number, size and time of writing. Null to look also at the time that the kernel sets, in the last backup of this folder.</param>
-    /// <param name="cancel">Ends it.</param>
-    /// <exception cref="ResticException">Nothing was kept.</exception>
+    /// <param name="folder">The directory to which the task's paths are relative.</param>
+    /// <param name="before">Id of a parent backup against which files are compared by inode, size and mtime. If null, the
+    /// folder's last backup is the parent and ctime is compared too.</param>
+    /// <exception cref="ResticException">No complete backup was stored.</exception>
     public async Task<SavedResult> RunAsync(BackupOrder order, string folder, string? before, CancellationToken cancel)
     {
         var host = SavedCopy.HostOf(order.Subject, repository.Environment[Repository.KeyVariable]);
@@ -33,9 +35,10 @@ internal sealed class Saving(Repository repository, Action<string> say)
         var (time, since) = (Restic.Time(Now()), await SinceAsync(before, cancel).ConfigureAwait(false));
         if (await SaveAsync(host, since, isWhole: true).ConfigureAwait(false) is { Length: > 0 } unread)
         {
-            // A copy that lacks files must never be taken for a good one, nor take its place. It may be all that a bad disk still gives.
+            // An incomplete backup must never be mistaken for a good one or displace one. It is still stored, because it may be
+            // all that a failing disk can provide.
             var last = await ForgetBegunAsync(order, time).ConfigureAwait(false);
-            say("some files cannot be read; all others are saved now");
+            say("some files cannot be read; backing up all other files");
             var all = await SaveAsync(SavedCopy.Incomplete + host, since.Length == 0 && last is not null ? ["--parent", last.Id] : since, isWhole: false).ConfigureAwait(false);
             throw new ResticException($"Some files could not be read. Backup {Result().Copy[..8]} has all others and is marked as incomplete: {ResticWords.Last(all.Length > 0 ? all : unread)}");
         }
@@ -53,13 +56,14 @@ internal sealed class Saving(Repository repository, Action<string> say)
                 .RunAsync(["backup", "--json", "--host", name, "--tag", tags, "--time", time, .. parent, "--files-from-raw", "-"], folder, Hear, cancel);
     }
 
-    /// <summary>Its data stays for the next backup.</summary>
+    /// <summary>Removes a backup without pruning, so that the next backup can reuse its data.</summary>
     public Task ForgetAsync(string copy, CancellationToken cancel) => new Copies(repository).ForgetAsync([copy], say, cancel);
 
-    /// <summary>Restic may have kept the backup in the moment before it was ended. So nobody can cancel this.</summary>
-    /// <param name="order">What was to be saved.</param>
-    /// <param name="time">Which the backup was given.</param>
-    /// <returns>The newest whole backup of the same subject; null for none.</returns>
+    /// <summary>
+    /// Removes the backup that restic may have stored just before it was aborted. This cleanup cannot be cancelled.
+    /// </summary>
+    /// <param name="time">The timestamp of the aborted backup.</param>
+    /// <returns>The newest complete backup of the same subject, or null.</returns>
     private async Task<SavedCopy?> ForgetBegunAsync(BackupOrder order, string time)
     {
         var copies = (await new Copies(repository).ListAsync(CancellationToken.None).ConfigureAwait(false))
@@ -74,12 +78,14 @@ internal sealed class Saving(Repository repository, Action<string> say)
 
     private SavedResult Result()
     {
-        var summary = _summary ?? throw new ResticException("restic ended without a word on what it saved; look at the place with 'pryvd backup list'.");
+        var summary = _summary ?? throw new ResticException("restic exited without reporting what it saved; check the repository with 'pryvd backup list'.");
         var copy = summary.GetProperty("snapshot_id").GetString()!;
         return new SavedResult(copy, $"{Quantities.Show((long)summary.Number("total_bytes_processed"))}, {Quantities.Show((long)summary.Number("data_added"))} of it new, as backup {copy[..8]}");
     }
 
-    /// <summary>The backup before may be deleted by now, and then all is read again.</summary>
+    /// <summary>
+    /// Returns restic's options for the parent backup. If the parent has been deleted, all files are read again.
+    /// </summary>
     private async Task<string[]> SinceAsync(string? before, CancellationToken cancel) => before is null ? []
         : ResticWords.CanIgnoreChanges(await new Restic(repository).AskAsync(["version"], cancel).ConfigureAwait(false))
             && (await new Copies(repository).ListAsync(cancel).ConfigureAwait(false)).Any(copy => copy.Id.StartsWith(before, StringComparison.Ordinal)) ? ["--parent", before, "--ignore-ctime"]
@@ -99,6 +105,6 @@ internal sealed class Saving(Repository repository, Action<string> say)
     }
 }
 
-/// <param name="Copy">Restic's id, in full.</param>
-/// <param name="Words">What was saved, for people.</param>
+/// <param name="Copy">The full restic snapshot id.</param>
+/// <param name="Words">A readable summary of the backup.</param>
 internal sealed record SavedResult(string Copy, string Words);

@@ -3,15 +3,17 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Backup;
 
-/// <summary>Whether nodes that name the same folder mean the same one. Only then can the backups of each go there.</summary>
+/// <summary>
+/// Checks whether a folder path refers to the same shared folder on all nodes. Only then can every node store its backups there.
+/// </summary>
 public static class SharedFolder
 {
-    /// <summary>restic's file that is different in every place.</summary>
+    /// <summary>The restic file whose content is unique to each repository.</summary>
     private const string Config = "config";
 
     private const int MostBytes = 64 << 10;
 
-    /// <summary>What tells the backups in a folder of this machine from all others; null where there are none.</summary>
+    /// <summary>Returns a hash that identifies the repository in a local folder, or null if there is none.</summary>
     public static string? MarkOf(string folder)
     {
         try
@@ -30,6 +32,6 @@ public static class SharedFolder
         }
     }
 
-    /// <summary>What is none may hold up who reads it.</summary>
+    /// <summary>Only regular files are read, because reading something like a named pipe could block.</summary>
     private static bool IsFile(string path) => OperatingSystem.IsLinux() ? FileFacts.OfPath(path) is { IsFile: true } : File.Exists(path);
 }

@@ -1,6 +1,8 @@
 namespace Pryvd.Backup;
 
-/// <summary>Deletes old backups of this cluster, of each subject for itself, and the pieces that no other one needs.</summary>
+/// <summary>
+/// Applies the retention policy to each subject of this cluster, and prunes chunks that are no longer referenced.
+/// </summary>
 internal sealed class Tidying(Repository repository)
 {
     /// <summary>The instances that the cluster has.</summary>

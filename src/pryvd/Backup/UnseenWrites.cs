@@ -6,25 +6,24 @@ using Pryvd.Hosting;
 namespace Pryvd.Backup;
 
 /// <summary>
-/// Restic reads a file again when its times have changed. But a program that writes to a mapped file changes them only once until the page is on the disk, and
-/// a file that is written in the clock tick in which it is read has the new time already. So whatever changes after a flush before the backup gets
-/// another time after it, and the next backup reads it again.
+/// Makes the next backup re-read files whose changes restic could miss. Restic relies on timestamps, but writes to a
+/// memory-mapped file update them only once until the page is flushed, and a write in the same clock tick as the read leaves them
+/// unchanged. So the disk is flushed before the backup, and every file changed since then gets a new ctime afterwards.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed class UnseenWrites
 {
-    /// <summary>The kernel's clock for files is a little late.</summary>
+    /// <summary>The kernel's clock for file timestamps lags slightly.</summary>
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(1);
 
     private readonly string _folder;
     private readonly IReadOnlyList<string> _paths;
     private readonly string _since;
 
-    /// <summary>Before anything is read.</summary>
-    /// <param name="folder">Where the paths begin.</param>
-    /// <param name="paths">What is saved.</param>
-    /// <param name="now">By the clock of this machine, as its files have it.</param>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Flushes the disk. Must be called before the backup reads any file.</summary>
+    /// <param name="folder">The directory to which the paths are relative.</param>
+    /// <param name="now">The local machine's time, which file timestamps use.</param>
+    /// <exception cref="IOException">The flush failed.</exception>
     public UnseenWrites(string folder, IReadOnlyList<string> paths, DateTimeOffset now)
     {
         (_folder, _paths) = (folder, paths);
@@ -32,12 +31,15 @@ internal sealed class UnseenWrites
         DurableFile.FlushAll(folder);
     }
 
-    /// <summary>After all was read. Files count as read just now, which changes the one time that no program can set. Their content, mode and time of writing stay.</summary>
+    /// <summary>
+    /// Must be called after the backup. Sets the access time of changed files, which also updates their ctime. Content, mode and
+    /// mtime are unchanged.
+    /// </summary>
     public void Mark()
     {
         if (!Directory.Exists(_folder))
         {
-            // A copy that the component made for this backup alone.
+            // The folder was a temporary copy that the component created for this backup.
             return;
         }
 

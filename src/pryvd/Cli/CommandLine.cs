@@ -5,7 +5,9 @@ using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli;
 
-/// <summary>Runs a command: from its arguments to its exit code. Whatever goes wrong, a person reads a sentence and never a stack trace.</summary>
+/// <summary>
+/// Parses and runs a command and returns its exit code. Every failure is reported as a message, never as a stack trace.
+/// </summary>
 public static class CommandLine
 {
     // There are no response files, because '@' begins a value that is read from a file (var set).
@@ -20,11 +22,8 @@ public static class CommandLine
         return await Run(args, Terminal.OfProcess(), parts, stop.Token);
     }
 
-    /// <summary>Runs a command with any streams.</summary>
-    /// <param name="args">The words after the name of the program.</param>
-    /// <param name="terminal">The streams.</param>
-    /// <param name="parts">Null for the client alone, on a machine that can have no daemon.</param>
-    /// <param name="stop">Ends the command.</param>
+    /// <summary>Runs a command with the given streams.</summary>
+    /// <param name="parts">Null for the client-only build, on platforms that cannot run a daemon.</param>
     public static async Task<int> Run(IReadOnlyList<string> args, Terminal terminal, CliParts? parts, CancellationToken stop)
     {
         try

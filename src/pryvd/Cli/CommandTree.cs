@@ -52,15 +52,18 @@ internal static class CommandTree
         (HotSource.Verb, kit => kit.HasDaemon ? ChangedBlocksVerb.Create(kit) : Verb.Elsewhere(HotSource.Verb)),
     ];
 
-    /// <summary>Verbs that change nothing, and the programs that run until they are stopped.</summary>
+    /// <summary>Read-only verbs, and verbs that run until they are stopped.</summary>
     private static readonly HashSet<string> Showing =
     [
         "check-config", "completion", "dev", "diff", "digest", "explain", "export", "get", "guard", "history", "inspect", "list", "logs", "man", "peers", "plan", "render", "resolve", "run",
         "show", "status", "top", "traffic", "ui", "version", "watch",
     ];
 
-    /// <summary>The whole tree, or only that of one noun, so that the start of a daemon does not create verbs that it never runs.</summary>
-    /// <param name="first">The first word of the command line. If it is no noun, the tree is whole.</param>
+    /// <summary>
+    /// Creates the command tree. If the first word names a top-level command, creates only that branch, so that the daemon starts
+    /// without building unused verbs.
+    /// </summary>
+    /// <param name="first">The first word of the command line.</param>
     public static RootCommand Create(Terminal terminal, CliParts? parts, string? first = null)
     {
         var kit = new Kit(terminal, parts);
@@ -76,7 +79,10 @@ internal static class CommandTree
         return root;
     }
 
-    /// <summary>Everything that changes something takes --yes, whether it asks or not, so that scripts need not know which do. Help names it where something is asked.</summary>
+    /// <summary>
+    /// Adds a hidden --yes to every verb that changes something, so that scripts need not know which verbs prompt. The help shows
+    /// the flag only for verbs that do.
+    /// </summary>
     private static Verb WithYes(Verb verb)
     {
         verb.Subcommands.OfType<Verb>().ToList().ForEach(child => WithYes(child));
@@ -103,7 +109,7 @@ internal static class CommandTree
         "event", "What changed, when, by whom and why", EventList.Create(kit), EventWatch.Create(kit));
 
     private static Verb Notifications(Kit kit) => Noun(
-        "notify", "Who is told when something needs a look", NotifyList.Create(kit), NotifyTest.Create(kit), NotifySilence.Create(kit));
+        "notify", "Who is notified of alerts", NotifyList.Create(kit), NotifyTest.Create(kit), NotifySilence.Create(kit));
 
     private static Verb Snapshots(Kit kit) => Noun(
         "snapshot", "Copies of the cluster's state", SnapshotSave.Create(kit), kit.HasDaemon ? SnapshotInspect.Create(kit) : Verb.Elsewhere("inspect"), kit.HasDaemon ? SnapshotRestore.Create(kit) : Verb.Elsewhere("restore"));
@@ -120,7 +126,7 @@ internal static class CommandTree
         NodeDrain.Create(kit), NodeMaintenance.Create(kit), NodeRestore.Create(kit), NodeRoll.Create(kit), NodePlan.Create(kit), NodeTag.Create(kit), NodeWatch.Create(kit));
 
     private static Verb Jobs(Kit kit) => Noun(
-        "job", "Long operations, which go on whoever leads the cluster",
+        "job", "Long operations, which survive a change of leader",
         JobList.Create(kit), JobShow.Create(kit), JobWatch.Create(kit), JobCancel.Create(kit), JobApprove.Create(kit));
 
     private static Verb Vars(Kit kit) => Noun(
@@ -136,7 +142,7 @@ internal static class CommandTree
         ComponentAdopt.Create(kit), ComponentForgetData.Create(kit), ComponentImport.Create(kit), kit.HasDaemon ? ComponentTakeOver.Create(kit) : Verb.Elsewhere("take-over"), ComponentExport.Create(kit));
 
     private static Verb Users(Kit kit) => Noun(
-        "user", "Whose data is in which instance", UserAdd.Create(kit), UserList.Create(kit), UserShow.Create(kit), UserMove.Create(kit), UserReplicate.Create(kit), UserPlan.Create(kit), UserExport.Create(kit), UserRemove.Create(kit), UserErase.Create(kit));
+        "user", "Which instance holds each user's data", UserAdd.Create(kit), UserList.Create(kit), UserShow.Create(kit), UserMove.Create(kit), UserReplicate.Create(kit), UserPlan.Create(kit), UserExport.Create(kit), UserRemove.Create(kit), UserErase.Create(kit));
 
     private static Verb Rafts(Kit kit) => Noun(
         "raft", "The consensus group beneath the cluster",

@@ -5,44 +5,49 @@ using Serilog.Events;
 
 namespace Pryvd.Cli;
 
-/// <summary>The surroundings of one command: its streams, its environment and its clock.</summary>
+/// <summary>The streams, environment variables and clock of one command.</summary>
 public sealed record Terminal
 {
     private const int StandardError = 2;
 
-    /// <summary>Standard output. On a terminal it shows what would control the terminal as text.</summary>
+    /// <summary>Standard output. On a terminal, control characters are escaped.</summary>
     public required TextWriter Out
     {
         get => OutIsTerminal ? new SafeWriter(Screen) : Screen;
         init => Screen = value;
     }
 
-    /// <summary>The same for our own colours and movements. What others wrote has to be made <see cref="Visible"/> first.</summary>
+    /// <summary>
+    /// Unescaped standard output, for the CLI's own colours and cursor movements. Untrusted text must pass through
+    /// <see cref="Visible"/> first.
+    /// </summary>
     internal TextWriter Screen { get; private init; } = TextWriter.Null;
 
-    /// <summary>Standard output for bytes that need not be text; null when a person reads.</summary>
+    /// <summary>Standard output for binary data, or null if the output is a terminal.</summary>
     public Stream? Pipe { get; init; }
 
     public required TextWriter Error { get; init; }
 
-    /// <summary>The beginning of each error, by which journald recognises it; empty when journald does not read it.</summary>
+    /// <summary>
+    /// The priority prefix by which journald recognises error lines, or empty if standard error does not go to journald.
+    /// </summary>
     public string ErrorPriority { get; init; } = "";
 
     public required Stream In { get; init; }
 
-    /// <summary>Whether a person types the input.</summary>
+    /// <summary>Whether standard input is a terminal.</summary>
     public bool InIsTerminal { get; init; }
 
-    /// <summary>Standard output for what a program elsewhere writes, as it is, also to a person.</summary>
+    /// <summary>Raw standard output for relaying a remote process's output, even to a terminal.</summary>
     public Stream OutBytes { get; init; } = Stream.Null;
 
-    /// <summary>The same for standard error.</summary>
+    /// <summary>Raw standard error for relaying a remote process's output.</summary>
     public Stream ErrorBytes { get; init; } = Stream.Null;
 
-    /// <summary>Whether a person reads the output. Only people get colours.</summary>
+    /// <summary>Whether standard output is a terminal. Only terminals get colours.</summary>
     public bool OutIsTerminal { get; init; }
 
-    /// <summary>Whether a person can be asked something.</summary>
+    /// <summary>Whether the user can be prompted for an answer.</summary>
     public bool CanAsk { get; init; }
 
     /// <summary>Columns of the terminal.</summary>
@@ -88,8 +93,9 @@ public sealed record Terminal
         };
     }
 
-    // The console's stream hides a broken pipe, so a watch into `head` would run for ever. A FileStream reports it. For a file it would keep its own
-    // position and overwrite what another process appends, so there the console's stream is right.
+    // The console stream hides a broken pipe, so a watch piped into `head` would run forever. A FileStream reports it. For a
+    // regular file, however, a FileStream keeps its own position and would overwrite what another process appends, so files use
+    // the console stream.
     private static Stream Piped()
     {
         if (OperatingSystem.IsWindows())

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Pryvd.Cli;
 
-/// <summary>The console of Windows, where it takes and gives what terminals do elsewhere. While an object lives, each key goes to the program as it is.</summary>
+/// <summary>Makes the Windows console behave like a Unix terminal. Until an instance is disposed, input is in raw mode.</summary>
 [SupportedOSPlatform("windows")]
 internal sealed class WindowsConsole : IDisposable
 {
@@ -12,7 +12,7 @@ internal sealed class WindowsConsole : IDisposable
     private const int Input = -10;
     private const int Output = -11;
 
-    // Lines, their echo, and Ctrl-C as a signal.
+    // The mode flags for line input, echo, and Ctrl-C as a signal.
     private const uint Cooked = 0x1 | 0x2 | 0x4;
     private const uint KeysAsSequences = 0x200;
     private const uint UnderstandsSequences = 0x4;
@@ -23,7 +23,7 @@ internal sealed class WindowsConsole : IDisposable
     private readonly Timer _looking;
     private (int, int) _size = (Console.WindowWidth, Console.WindowHeight);
 
-    /// <param name="resized">Called when it has another size.</param>
+    /// <param name="resized">Called when the window size changes.</param>
     public WindowsConsole(Action resized)
     {
         _ = GetMode(GetHandle(Input), out _before);
@@ -41,7 +41,7 @@ internal sealed class WindowsConsole : IDisposable
             null, Pace, Pace);
     }
 
-    /// <summary>For colours, movements and letters of all languages.</summary>
+    /// <summary>Enables UTF-8 output and escape sequences for colours and cursor movement.</summary>
     public static void Prepare()
     {
         Console.OutputEncoding = Encoding.UTF8;

@@ -6,14 +6,19 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Collecting;
 
-/// <summary>Lines of one instance, or of the daemon, that wait to be sent: its files from a kept position on.</summary>
-/// <param name="folder">Of the files.</param>
+/// <summary>
+/// The unsent log lines of one instance or of the daemon, read from its log files starting at a saved position.
+/// </summary>
+/// <param name="folder">The folder that contains the log files.</param>
 /// <param name="instance">Empty for the daemon.</param>
 internal sealed class Backlog(string folder, string instance) : IBacklog
 {
     public const int MostBytes = 256 << 10;
 
-    /// <summary>The present file when nothing was left to send: looking at it is all that a quiet instance costs.</summary>
+    /// <summary>
+    /// Size and modification time of the current file when everything had been sent. A quiet instance costs only one stat call
+    /// per poll.
+    /// </summary>
     private (long Length, DateTime Time)? _seen;
 
     public string Name => instance.Length > 0 ? instance : Path.GetFileName(folder);
@@ -44,12 +49,18 @@ internal sealed class Backlog(string folder, string instance) : IBacklog
     {
         var line = LogReader.LineOf(text);
         var isDaemon = instance.Length == 0;
+        var category = "";
+        if (isDaemon)
+        {
+            category = line.Stream == InstanceLog.OwnStream ? LogCategory.Operation : line.Stream;
+        }
+
         return new CollectedLine
         {
             TimeMs = line.TimeMs,
             Instance = instance,
             Stream = isDaemon ? "" : line.Stream,
-            Category = !isDaemon ? "" : line.Stream == InstanceLog.OwnStream ? LogCategory.Operation : line.Stream,
+            Category = category,
             Place = place,
             Text = line.Text,
         };

@@ -7,8 +7,8 @@ using Pryvd.Guard.Units;
 namespace Pryvd.Collecting;
 
 /// <summary>
-/// Everything on this node that is sent, and how far it was sent. The positions are not flushed to the disk: after a power cut some lines are sent
-/// again, and whoever searches sees them once.
+/// All log sources on this node and how far each has been sent. The positions are not flushed to disk: after a power failure some
+/// lines are sent again, and searches remove the duplicates.
 /// </summary>
 internal sealed partial class Backlogs
 {
@@ -26,7 +26,7 @@ internal sealed partial class Backlogs
         _kept = Load();
     }
 
-    /// <summary>Those there are now: the daemon's own first.</summary>
+    /// <summary>Returns the current log sources, the daemon's own first.</summary>
     public IReadOnlyList<IBacklog> Find()
     {
         var found = OwnLog.FoldersOf(_data).Select(folder => (Folder: folder, Instance: "")).Concat(Instances()).ToDictionary(item => item.Folder, item => item.Instance, StringComparer.Ordinal);
@@ -48,7 +48,7 @@ internal sealed partial class Backlogs
         return [.. _all.Values];
     }
 
-    /// <summary>Keeps the positions for the next start.</summary>
+    /// <summary>Saves the positions for the next start.</summary>
     public void Save()
     {
         var positions = _all.Where(item => item.Value.Position.Length > 0).ToDictionary(item => KeyOf(item.Key), item => item.Value.Position);
@@ -56,7 +56,7 @@ internal sealed partial class Backlogs
         File.Move(_file + ".tmp", _file, overwrite: true);
     }
 
-    /// <summary>In place of a folder: the journal of systemd.</summary>
+    /// <summary>A pseudo folder that stands for the systemd journal.</summary>
     private string Units => Path.Combine(_data, "units");
 
     private string KeyOf(string folder) => Path.GetRelativePath(_data, folder);

@@ -2,24 +2,24 @@ using Pryv.V1;
 
 namespace Pryvd.Collecting;
 
-/// <summary>Lines that wait on this node to be sent, from a kept position on.</summary>
+/// <summary>A source of log lines on this node that are waiting to be sent, starting at a saved position.</summary>
 internal interface IBacklog
 {
-    /// <summary>For the log: whose lines they are.</summary>
+    /// <summary>Name of the source, for log messages.</summary>
     string Name { get; }
 
-    /// <summary>Before the next line that is to be sent; empty while nothing was.</summary>
+    /// <summary>Position of the next line to send. Empty if nothing has been sent yet.</summary>
     string Position { get; set; }
 
-    /// <summary>The next lines, as many as the buffer holds; null when there are none.</summary>
+    /// <summary>Returns as many lines as fit into the buffer, or null if there are none.</summary>
     Batch? Next(byte[] buffer);
 
-    /// <summary>A word of pryvd's own among the lines.</summary>
+    /// <summary>Creates a line with a message from pryvd itself, to be inserted among the source's lines.</summary>
     CollectedLine Word(string text, long nowMs);
 
-    /// <param name="Lines">At least one.</param>
-    /// <param name="Bytes">That they take where they come from.</param>
-    /// <param name="After">The position of the next ones.</param>
-    /// <param name="IsLost">Whether lines before these were deleted before they were sent.</param>
+    /// <param name="Lines">At least one line.</param>
+    /// <param name="Bytes">Size of the lines in the source.</param>
+    /// <param name="After">Position after the last line.</param>
+    /// <param name="IsLost">Whether earlier lines were deleted before they could be sent.</param>
     internal sealed record Batch(IReadOnlyList<CollectedLine> Lines, int Bytes, string After, bool IsLost = false);
 }

@@ -4,7 +4,9 @@ using Pryv.V1;
 
 namespace Pryvd.Collecting;
 
-/// <summary>Whether a stored line is looked for. It looks for bytes first, and reads only a line that has them all.</summary>
+/// <summary>
+/// Tests stored lines against a search request. A fast byte search runs first, and only lines that pass it are parsed.
+/// </summary>
 internal sealed class LineMatch
 {
     private static readonly byte[] TimeMember = [(byte)'{', .. StoredLine.Member("time", "", isWhole: false)];
@@ -14,14 +16,15 @@ internal sealed class LineMatch
     private readonly Func<string, bool> _mayRead;
     private readonly byte[][] _members;
 
-    /// <summary>One of these must be there: an instance has the lines of its parts, too.</summary>
+    /// <summary>
+    /// At least one of these must occur. There can be two, because an instance also matches the lines of its parts.
+    /// </summary>
     private readonly byte[][] _subjects;
     private readonly byte[] _text;
     private readonly byte[] _since;
     private readonly byte[] _until;
 
-    /// <param name="request">What is looked for.</param>
-    /// <param name="mayRead">Whether lines of a node, by its name, are for the caller.</param>
+    /// <param name="mayRead">Whether the caller may read the lines of the node with the given name.</param>
     public LineMatch(FindLogsRequest request, Func<string, bool> mayRead)
     {
         (_request, _mayRead) = (request, mayRead);
@@ -40,7 +43,7 @@ internal sealed class LineMatch
         ];
     }
 
-    /// <summary>The line, or null.</summary>
+    /// <summary>Returns the parsed line if it matches, otherwise null.</summary>
     public CollectedLine? Of(ReadOnlySpan<byte> line)
     {
         if (!line.StartsWith(TimeMember) || line.Length < TimeMember.Length + StoredLine.TimeFormat.Length)
@@ -54,7 +57,7 @@ internal sealed class LineMatch
             return null;
         }
 
-        // What stood there may have been a part of an escaped character.
+        // Check the decoded text again, because the byte search may have matched part of an escape sequence.
         return StoredLine.Read(line) is { } found && found.Text.ToStringUtf8().Contains(_request.Text, StringComparison.Ordinal) && _mayRead(found.Node) ? found : null;
     }
 

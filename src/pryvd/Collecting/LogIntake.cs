@@ -7,10 +7,10 @@ using Node = Pryvd.Model.Node;
 
 namespace Pryvd.Collecting;
 
-/// <summary>Takes the lines of other nodes, if they may come here.</summary>
+/// <summary>Receives log lines from other nodes that are allowed to send them here.</summary>
 internal sealed class LogIntake
 {
-    /// <summary>Each may have 64 KiB, and a message 8 MiB.</summary>
+    /// <summary>A line can be up to 64 KiB, and a message up to 8 MiB.</summary>
     private const int LinesPerMessage = 100;
 
     private readonly NodeHost _host;
@@ -24,12 +24,12 @@ internal sealed class LogIntake
 
     public LogStore Store { get; }
 
-    /// <param name="caller">The node that sends, as its certificate says.</param>
+    /// <param name="caller">The sending node, as identified by its certificate.</param>
     public async Task TakeAsync(NodeId caller, IAsyncStreamReader<LogBatch> batches, IServerStreamWriter<LogBatchStored> answers, ServerCallContext context)
     {
         var sender = Require(caller);
 
-        // Only now it sends the first line.
+        // The sender waits for these headers before it sends the first line.
         await context.WriteResponseHeadersAsync([]).ConfigureAwait(false);
         while (await batches.MoveNext(context.CancellationToken).ConfigureAwait(false))
         {
@@ -46,7 +46,10 @@ internal sealed class LogIntake
         }
     }
 
-    /// <summary>What a node of the same datacenter looks for. Another one, whose lines come here by a setting, sees those of its own datacenter.</summary>
+    /// <summary>
+    /// Answers a search. A caller from another datacenter, whose logs are sent here by a setting, sees only the lines of its own
+    /// datacenter.
+    /// </summary>
     public async Task FindAsync(NodeId caller, FindLogsRequest request, IServerStreamWriter<FoundLogs> answer, ServerCallContext context)
     {
         var state = _host.RequireSession().Store.Read().State;
@@ -62,12 +65,20 @@ internal sealed class LogIntake
         await answer.WriteAsync(new FoundLogs { IsCut = found.IsCut }, context.CancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Lines stay within their datacenter, whatever another node believes.</summary>
+    /// <summary>Enforces that logs stay within their datacenter, regardless of the caller's view of the settings.</summary>
     private Node Require(NodeId caller)
     {
         var state = _host.RequireSession().Store.Read().State;
-        return state.Nodes.Find(caller) is not { } node ? throw new RpcException(new Status(StatusCode.Unavailable, "This node does not know the calling one yet."))
-            : Collectors.MayTake(state, _host.Options.Datacenter, node.Datacenter) ? node
-            : throw new RpcException(new Status(StatusCode.PermissionDenied, $"This node is in datacenter {_host.Options.Datacenter} and takes no lines of {node.Datacenter}; {LogSettings.SendToKey} could allow it."));
+        if (state.Nodes.Find(caller) is not { } node)
+        {
+            throw new RpcException(new Status(StatusCode.Unavailable, "This node does not know the calling node yet."));
+        }
+
+        if (!Collectors.MayTake(state, _host.Options.Datacenter, node.Datacenter))
+        {
+            throw new RpcException(new Status(StatusCode.PermissionDenied, $"This node is in datacenter {_host.Options.Datacenter} and does not accept logs from {node.Datacenter}; {LogSettings.SendToKey} can allow it."));
+        }
+
+        return node;
     }
 }

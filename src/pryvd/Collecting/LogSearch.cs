@@ -3,18 +3,17 @@ using Pryvd.Guard.Output;
 
 namespace Pryvd.Collecting;
 
-/// <summary>Looks through what this node has collected, the newest hour first, until enough is found.</summary>
+/// <summary>Searches the logs that this node has collected, newest hour first, until enough lines are found.</summary>
 internal sealed class LogSearch(LogStore store)
 {
     public const int MostLines = 10_000;
 
-    /// <summary>A stored line with each of its characters escaped.</summary>
+    /// <summary>Large enough for a stored line in which every character is escaped.</summary>
     private const int MostLineBytes = 1 << 20;
     private const int BufferBytes = 256 << 10;
 
-    /// <param name="request">With an end and a number of lines.</param>
+    /// <param name="request">Must have an end time and a line limit.</param>
     /// <param name="mayRead">See <see cref="LineMatch"/>.</param>
-    /// <param name="cancel">Ends it.</param>
     public FoundLogs Find(FindLogsRequest request, Func<string, bool> mayRead, CancellationToken cancel)
     {
         var match = new LineMatch(request, mayRead);
@@ -31,10 +30,15 @@ internal sealed class LogSearch(LogStore store)
         return new FoundLogs { Lines = { newest.InOrder() }, IsCut = newest.IsCut || read < hours.Count };
     }
 
-    private IEnumerable<StoreFolder> FoldersFor(FindLogsRequest request) =>
-        request.Category.Length > 0 ? [OwnLog.IsImportant(request.Category) ? store.Important : store.Others]
-        : request.Subject.Length > 0 ? [store.Others]
-        : [store.Others, store.Important];
+    private IEnumerable<StoreFolder> FoldersFor(FindLogsRequest request)
+    {
+        if (request.Category.Length > 0)
+        {
+            return [OwnLog.IsImportant(request.Category) ? store.Important : store.Others];
+        }
+
+        return request.Subject.Length > 0 ? [store.Others] : [store.Others, store.Important];
+    }
 
     private static string HourOf(long milliseconds) => StoreFolder.HourOf(DateTimeOffset.FromUnixTimeMilliseconds(milliseconds));
 
@@ -59,7 +63,7 @@ internal sealed class LogSearch(LogStore store)
         }
         catch (FileNotFoundException)
         {
-            // It had to make room.
+            // The file was deleted in the meantime to free space.
         }
     }
 }

@@ -8,13 +8,13 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Collecting;
 
-/// <summary>Sends what instances and the daemon write on this node to a collector of its datacenter, as long as there is one.</summary>
+/// <summary>Sends the logs of this node's instances and daemon to a collector of its datacenter, if there is one.</summary>
 internal sealed class LogSender(NodeHost host, ClusterSession session, OwnLog own)
 {
-    /// <summary>How often a node looks whether there is a collector.</summary>
+    /// <summary>How often the node checks whether there is a collector.</summary>
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(1);
 
-    /// <summary>For how long a collector that failed is the last choice.</summary>
+    /// <summary>How long a failed collector remains the last choice.</summary>
     private static readonly TimeSpan Avoided = TimeSpan.FromSeconds(15);
 
     private readonly Dictionary<NodeId, DateTimeOffset> _failed = [];
@@ -50,21 +50,21 @@ internal sealed class LogSender(NodeHost host, ClusterSession session, OwnLog ow
         {
             using var call = session.Channels.Client(collector.Id.Value, collector.Address).CollectLogs(cancellationToken: cancel);
             await call.ResponseHeadersAsync.WaitAsync(LogSending.Patience, cancel).ConfigureAwait(false);
-            Say($"Lines of this node are collected on {collector.Name}");
+            Say($"Logs of this node are collected on {collector.Name}");
             await new LogSending(host, _backlogs, call).RunAsync(() => Choose()?.Id == collector.Id, cancel).ConfigureAwait(false);
         }
         catch (Exception failure)
         {
-            // Whatever it is, a node does not stop for its logs. Once the session ends, the next one goes on.
+            // No logging failure may stop the node. If the session has ended, the next session resumes sending.
             if (!cancel.IsCancellationRequested)
             {
                 _failed[collector.Id] = host.Clock.GetUtcNow() + Avoided;
-                Say($"Lines of this node wait here, since {collector.Name} does not collect them: {(failure is RpcException { Status.Detail: { Length: > 0 } detail } ? detail : failure.Message)}");
+                Say($"Logs of this node are queued locally, because sending to {collector.Name} failed: {(failure is RpcException { Status.Detail: { Length: > 0 } detail } ? detail : failure.Message)}");
             }
         }
     }
 
-    /// <summary>Once, not at each attempt.</summary>
+    /// <summary>Logs a message only when it changes, not on every retry.</summary>
     private void Say(string word)
     {
         if (word != _said)

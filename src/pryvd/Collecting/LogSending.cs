@@ -5,7 +5,10 @@ using Pryvd.Membership;
 
 namespace Pryvd.Collecting;
 
-/// <summary>Sends to one collector. Every instance has its turn, and all of them together have a bound, so that one which writes without end costs others nothing.</summary>
+/// <summary>
+/// Sends logs to one collector. Sources are served round-robin under a shared rate limit, so that a noisy instance does not
+/// starve the others.
+/// </summary>
 internal sealed class LogSending(NodeHost host, Backlogs backlogs, AsyncDuplexStreamingCall<LogBatch, LogBatchStored> call)
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
@@ -18,8 +21,7 @@ internal sealed class LogSending(NodeHost host, Backlogs backlogs, AsyncDuplexSt
     private readonly Dictionary<string, DateTimeOffset> _said = new(StringComparer.Ordinal);
 
     /// <param name="goesOn">Whether this is still the collector to send to.</param>
-    /// <param name="cancel">Ends it.</param>
-    /// <exception cref="RpcException">The collector is gone or refuses.</exception>
+    /// <exception cref="RpcException">The collector is unreachable or rejects the lines.</exception>
     public async Task RunAsync(Func<bool> goesOn, CancellationToken cancel)
     {
         while (goesOn())
@@ -35,7 +37,7 @@ internal sealed class LogSending(NodeHost host, Backlogs backlogs, AsyncDuplexSt
                 backlogs.Save();
             }
 
-            // A turn that was nearly full is followed by the next as soon as the bound allows.
+            // After a large round, start the next one as soon as the rate limit allows.
             var pause = TimeSpan.FromSeconds((double)sent / BytesPerSecond);
             await Task.Delay(sent < Backlog.MostBytes / 2 ? Pace : pause, host.Clock, cancel).ConfigureAwait(false);
         }
@@ -43,7 +45,7 @@ internal sealed class LogSending(NodeHost host, Backlogs backlogs, AsyncDuplexSt
         await call.RequestStream.CompleteAsync().ConfigureAwait(false);
     }
 
-    /// <returns>How many bytes.</returns>
+    /// <returns>The number of bytes sent.</returns>
     private async Task<int> SendNextAsync(IBacklog backlog, CancellationToken cancel)
     {
         if (backlog.Next(_buffer) is not { } next)
@@ -62,7 +64,7 @@ internal sealed class LogSending(NodeHost host, Backlogs backlogs, AsyncDuplexSt
         await call.RequestStream.WriteAsync(batch, cancel).ConfigureAwait(false);
         if (!await call.ResponseStream.MoveNext(cancel).WaitAsync(Patience, cancel).ConfigureAwait(false))
         {
-            throw new RpcException(new Status(StatusCode.Unavailable, "it ended the connection"));
+            throw new RpcException(new Status(StatusCode.Unavailable, "the collector closed the connection"));
         }
 
         backlog.Position = next.After;
@@ -75,7 +77,7 @@ internal sealed class LogSending(NodeHost host, Backlogs backlogs, AsyncDuplexSt
         if (_said.GetValueOrDefault(name) + SayingPace < now)
         {
             _said[name] = now;
-            host.Logger.LogWarning("Lines of {Name:l} were deleted before they were sent: it writes more than {Most} MiB/s, or its collector was away for long", name, BytesPerSecond >> 20);
+            host.Logger.LogWarning("Log lines of {Name:l} were deleted before they were sent: it writes more than {Most} MiB/s, or its collector was unreachable for too long", name, BytesPerSecond >> 20);
         }
     }
 }

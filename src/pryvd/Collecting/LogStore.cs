@@ -6,18 +6,22 @@ using Pryvd.Model;
 
 namespace Pryvd.Collecting;
 
-/// <summary>What this node has collected. Entries for audit and security have room of their own, which no flood of other lines takes.</summary>
+/// <summary>
+/// Stores the log lines that this node has collected. Audit and security entries have their own quota, so a flood of other lines
+/// cannot evict them.
+/// </summary>
 /// <param name="data">The data folder.</param>
-/// <param name="vars">Tell how much is kept, and for how long.</param>
-/// <param name="clock">For the age.</param>
+/// <param name="vars">Provides the size and age limits.</param>
 internal sealed class LogStore(string data, Func<VarTable> vars, TimeProvider clock)
 {
-    /// <summary>How much is written before it is looked whether something must go.</summary>
+    /// <summary>Bytes written between two retention checks.</summary>
     private const int BytesPerLook = 4 << 20;
 
     private static readonly TimeSpan LookPace = TimeSpan.FromMinutes(10);
 
-    /// <summary>The disk belongs to the cluster's log and state, and to the instances, first.</summary>
+    /// <summary>
+    /// Disk space left free for the Raft log, the state and the instances, which take priority over collected logs.
+    /// </summary>
     private const long FreeBytes = 1L << 30;
 
     private const long MsPerHour = 3_600_000;
@@ -55,13 +59,13 @@ internal sealed class LogStore(string data, Func<VarTable> vars, TimeProvider cl
         }
     }
 
-    /// <exception cref="IOException">The disk refused. Adding them again does no harm.</exception>
+    /// <exception cref="IOException">The write failed. It is safe to append the same lines again.</exception>
     public void Append(string node, IEnumerable<CollectedLine> lines)
     {
         var now = clock.GetUtcNow();
         lock (_gate)
         {
-            // A node whose clock is ahead must not have its lines kept for ever.
+            // Clamp the time to now, so that lines from a node whose clock is ahead still expire.
             foreach (var group in lines.GroupBy(line => (IsImportant: OwnLog.IsImportant(line.Category), Hour: Math.Min(line.TimeMs, now.ToUnixTimeMilliseconds()) / MsPerHour)))
             {
                 var text = new ArrayBufferWriter<byte>();

@@ -2,7 +2,7 @@ using Pryv.V1;
 
 namespace Pryvd.Collecting;
 
-/// <summary>The newest of many lines, in bounded memory. What was sent or stored twice is there once.</summary>
+/// <summary>Keeps the newest of many lines in bounded memory, and drops duplicates.</summary>
 internal sealed class NewestLines(int most)
 {
     private const int MostBytes = 32 << 20;
@@ -10,7 +10,7 @@ internal sealed class NewestLines(int most)
     private readonly SortedSet<CollectedLine> _lines = new(Comparer<CollectedLine>.Create(Compare));
     private long _bytes;
 
-    /// <summary>Whether some found no room.</summary>
+    /// <summary>Whether lines were dropped because of the limits.</summary>
     public bool IsCut { get; private set; }
 
     public bool IsFull => IsCut || _lines.Count >= most;
@@ -26,13 +26,29 @@ internal sealed class NewestLines(int most)
         }
     }
 
-    /// <summary>The oldest first, and those of one moment as their program wrote them.</summary>
+    /// <summary>
+    /// Returns the lines oldest first. Lines of one source with the same timestamp keep the order in which they were written.
+    /// </summary>
     public IReadOnlyList<CollectedLine> InOrder() => [.. _lines];
 
-    private static int Compare(CollectedLine one, CollectedLine other) =>
-        one.TimeMs != other.TimeMs ? one.TimeMs.CompareTo(other.TimeMs)
-        : string.CompareOrdinal(one.Node, other.Node) is not 0 and var nodes ? nodes
-        : string.CompareOrdinal(one.Instance, other.Instance) is not 0 and var instances ? instances
-        : string.CompareOrdinal(one.Category, other.Category) is not 0 and var categories ? categories
-        : one.Place.CompareTo(other.Place);
+    private static int Compare(CollectedLine one, CollectedLine other)
+    {
+        var result = one.TimeMs.CompareTo(other.TimeMs);
+        if (result == 0)
+        {
+            result = string.CompareOrdinal(one.Node, other.Node);
+        }
+
+        if (result == 0)
+        {
+            result = string.CompareOrdinal(one.Instance, other.Instance);
+        }
+
+        if (result == 0)
+        {
+            result = string.CompareOrdinal(one.Category, other.Category);
+        }
+
+        return result != 0 ? result : one.Place.CompareTo(other.Place);
+    }
 }

@@ -4,7 +4,7 @@ using Serilog.Formatting;
 
 namespace Pryvd.Collecting;
 
-/// <summary>An entry of the daemon's log as JSON, with its category in front for <see cref="OwnLogFiles"/>.</summary>
+/// <summary>Formats a daemon log entry as JSON, prefixed with its category for <see cref="OwnLogFiles"/>.</summary>
 internal sealed class OwnLineFormatter : ITextFormatter
 {
     private readonly JsonLineFormatter _json = new();

@@ -5,8 +5,8 @@ using Serilog.Events;
 namespace Pryvd.Collecting;
 
 /// <summary>
-/// The daemon's own log in files beside those of the instances, from which it is sent to a collector. Where there is none, nothing is written. Entries
-/// for audit and security have files of their own, which a flood of others does not push out.
+/// Writes the daemon's own log to files, from which it is sent to a collector. Nothing is written if there is no collector. Audit
+/// and security entries have separate files, so a flood of other entries cannot rotate them out.
 /// </summary>
 public sealed class OwnLog : ILogEventSink, IDisposable
 {
@@ -19,14 +19,15 @@ public sealed class OwnLog : ILogEventSink, IDisposable
         _data = Path.GetFullPath(data);
         _sink = new(() => new BackgroundSink(new OwnLineFormatter(), new OwnLogFiles(_data).Write));
 
-        // It was wanted when the daemon ended, and the first entries come before anybody can know whether it still is.
+        // Assume the state of the previous run, because the first entries are logged before it is known whether a collector still
+        // exists.
         IsWanted = FoldersOf(_data).All(Directory.Exists);
     }
 
-    /// <summary>Whether a collector takes it.</summary>
+    /// <summary>Whether there is a collector to send the log to.</summary>
     public bool IsWanted { get; set; }
 
-    /// <summary>The one for audit and security first.</summary>
+    /// <summary>Returns the log folders, the one for audit and security entries first.</summary>
     internal static IReadOnlyList<string> FoldersOf(string data) => [Path.Combine(data, "daemon-log", LogCategory.Audit), Path.Combine(data, "daemon-log", LogCategory.Debug)];
 
     internal static bool IsImportant(string category) => category is LogCategory.Audit or LogCategory.Security;

@@ -3,7 +3,10 @@ using Pryvd.Guard.Output;
 
 namespace Pryvd.Collecting;
 
-/// <summary>Takes whole lines of the daemon's log and writes them as the guard writes the output of instances, with the category in place of a stream.</summary>
+/// <summary>
+/// Writes complete lines of the daemon's log in the format that the guard uses for instance output, with the category as the
+/// stream name.
+/// </summary>
 /// <param name="data">The data folder.</param>
 internal sealed class OwnLogFiles(string data)
 {

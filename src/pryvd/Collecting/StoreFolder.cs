@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Pryvd.Collecting;
 
 /// <summary>
-/// Files of collected lines, named by the hour of their lines and a number: <c>2026-01-31T12-0001.jsonl</c>. The oldest are deleted when they take more than
-/// their room or are too old. Not safe for several threads.
+/// A folder of collected log files, named by the hour of their lines and a sequence number: <c>2026-01-31T12-0001.jsonl</c>. The
+/// oldest files are deleted when they exceed the size or age limit. Not thread-safe.
 /// </summary>
 internal sealed class StoreFolder(string path)
 {
@@ -13,7 +13,7 @@ internal sealed class StoreFolder(string path)
     private const int MostFileBytes = 32 << 20;
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
-    /// <summary>All files, the oldest lines first.</summary>
+    /// <summary>Returns all files, oldest first.</summary>
     public IReadOnlyList<FileInfo> Files() =>
         Directory.Exists(path) ? [.. new DirectoryInfo(path).EnumerateFiles("*" + Ending).OrderBy(file => file.Name, StringComparer.Ordinal)] : [];
 
@@ -21,8 +21,8 @@ internal sealed class StoreFolder(string path)
 
     public static string HourOf(DateTimeOffset time) => time.UtcDateTime.ToString(HourFormat, CultureInfo.InvariantCulture);
 
-    /// <summary>Adds whole lines of one hour.</summary>
-    /// <exception cref="IOException">The disk refused; some of the lines may be there.</exception>
+    /// <summary>Appends complete lines that all belong to one hour.</summary>
+    /// <exception cref="IOException">The write failed; some of the lines may have been written.</exception>
     public void Append(string hour, ReadOnlySpan<byte> lines)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!, OwnerOnly | UnixFileMode.UserExecute);
@@ -36,8 +36,8 @@ internal sealed class StoreFolder(string path)
     }
 
     /// <summary>Deletes the oldest files.</summary>
-    /// <param name="mostBytes">How much may stay.</param>
-    /// <param name="since">Older ones go in any case.</param>
+    /// <param name="mostBytes">Maximum total size to keep.</param>
+    /// <param name="since">Files older than this are deleted regardless of size.</param>
     public void MakeRoom(long mostBytes, DateTimeOffset since)
     {
         var files = Files();
@@ -49,7 +49,7 @@ internal sealed class StoreFolder(string path)
         }
     }
 
-    /// <summary>A write that was cut off must not spoil the next line.</summary>
+    /// <summary>Terminates a partially written last line, so that it does not corrupt the next one.</summary>
     private static void EndBrokenLine(FileStream file)
     {
         if (file.Length > 0)

@@ -8,7 +8,10 @@ using Pryv.V1;
 
 namespace Pryvd.Collecting;
 
-/// <summary>A collected line as JSON. The order of its members is fixed, so that a search can leave out most lines before it reads them.</summary>
+/// <summary>
+/// The JSON format of a collected line. The order of the members is fixed, so that a search can skip most lines without parsing
+/// them.
+/// </summary>
 internal static class StoredLine
 {
     public const string TimeFormat = "yyyy-MM-ddTHH:mm:ss.fffZ";
@@ -33,7 +36,7 @@ internal static class StoredLine
         output.Write("\n"u8);
     }
 
-    /// <summary>Null for what is no whole line, such as the last one before a power cut.</summary>
+    /// <summary>Returns null for an incomplete line, such as the last one before a power failure.</summary>
     public static CollectedLine? Read(ReadOnlySpan<byte> line)
     {
         try
@@ -58,8 +61,10 @@ internal static class StoredLine
         }
     }
 
-    /// <summary>How a member with this value stands in a line. No text contains that: its quotes are escaped.</summary>
-    /// <param name="isWhole">Whether the value ends there, too.</param>
+    /// <summary>
+    /// Returns the bytes of a JSON member with this value. They cannot occur inside a log text, because quotes are escaped there.
+    /// </summary>
+    /// <param name="isWhole">True to match the whole value, false to match a prefix.</param>
     public static byte[] Member(string name, string value, bool isWhole = true) => Encoding.UTF8.GetBytes($"\"{name}\":\"{Escaped(value)}{(isWhole ? "\"" : "")}");
 
     public static string Escaped(string text) => JavaScriptEncoder.UnsafeRelaxedJsonEscaping.Encode(text);

@@ -8,12 +8,12 @@ using Pryvd.Guard.Units;
 
 namespace Pryvd.Collecting;
 
-/// <summary>Lines of all instances that run as units: systemd keeps them in its journal, which is asked every few seconds.</summary>
+/// <summary>The unsent lines of all instances that run as systemd units. The journal is polled every few seconds.</summary>
 internal sealed class UnitBacklog(UnitNames names) : IBacklog
 {
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(3);
 
-    private static readonly ByteString LeftOut = ByteString.CopyFromUtf8("(a longer line than a collector takes; 'pryvd logs' and journalctl show it on its node)");
+    private static readonly ByteString LeftOut = ByteString.CopyFromUtf8("(line too long for the collector; 'pryvd logs' and journalctl show it on its node)");
 
     private long _asked;
 
@@ -44,14 +44,14 @@ internal sealed class UnitBacklog(UnitNames names) : IBacklog
             lines.Add(new CollectedLine { TimeMs = line.TimeMs, Instance = names.InstanceOf(unit), Stream = line.Stream, Place = JournalReader.NumberOf(cursor), Text = isTooLong ? LeftOut : line.Text });
         }
 
-        // More may wait behind a full buffer.
+        // A full buffer means that more lines may be waiting, so poll again at once.
         _asked = length < buffer.Length ? Stopwatch.GetTimestamp() : 0;
         return lines.Count > 0 ? new IBacklog.Batch(lines, begin, after) : null;
     }
 
     public CollectedLine Word(string text, long nowMs) => new() { TimeMs = nowMs, Stream = InstanceLog.OwnStream, Text = ByteString.CopyFromUtf8(text) };
 
-    /// <returns>How many bytes the journal had; none where it cannot be read.</returns>
+    /// <returns>The number of bytes read, or 0 if the journal cannot be read.</returns>
     private int Read(byte[] buffer, bool isWhole = true)
     {
         try

@@ -6,8 +6,8 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Admits a node that showed a token. The token is bound to the key that first used it: a retry with that key gets the same answer and changes
-/// nothing, and any other key is refused.
+/// Admits a node that presents a token. The token is bound to the key that first used it: a retry with that key gets the same
+/// reply and changes nothing, and any other key is rejected.
 /// </summary>
 internal static class AdmitCommand
 {
@@ -112,7 +112,7 @@ internal static class AdmitCommand
         return VarWrites.MakeWith(draft, writes, node);
     }
 
-    /// <summary>Settings from commissioning stay, and a group that is given now is remembered (M4).</summary>
+    /// <summary>Keeps the settings from commissioning, and stores the group if the join specifies one (M4).</summary>
     private static Commissioned Remember(Draft draft, NodeRecord record)
     {
         var before = draft.State.Commissioned.GetValueOrDefault(record.Name) ?? new Commissioned(record.Name, "", TagSet.Empty);

@@ -71,7 +71,7 @@ internal static class ClusterCommands
         Deletions.Stay(draft);
         foreach (var lost in command.LostNodes.Distinct(StringComparer.Ordinal))
         {
-            // This survivor never got the entries that named it.
+            // Skip unknown nodes: this survivor may never have received the entries that added them.
             if (draft.State.Nodes.Find(lost) is { } node && NodeLifecycle.Allows(node.State, NodeState.Unreachable))
             {
                 draft.Change(node, node.To(NodeState.Unreachable), "node.state");
@@ -98,7 +98,7 @@ internal static class ClusterCommands
         return Reply.Ok();
     }
 
-    /// <summary>Its event already has the right time.</summary>
+    /// <summary>Sets the cluster time back. The event that this emits already carries the new time.</summary>
     public static CommandReply Apply(Draft draft, SetTimeBack command)
     {
         var (cluster, before) = (draft.State.Cluster!, draft.TimeMs);

@@ -7,8 +7,11 @@ using Case = Pryv.Internal.V1.CommandEnvelope.CommandOneofCase;
 
 namespace Pryvd.Commands;
 
-/// <summary>Applies one command to the records. The same command on the same records gives the same outcome on every node.</summary>
-/// <param name="keptRequests">For how many entries replies are kept. It must be the same on all nodes; only tests change it.</param>
+/// <summary>
+/// Applies one command to the records. The same command on the same records gives the same outcome on every node.
+/// </summary>
+/// <param name="keptRequests">Number of log entries for which replies are retained. It must be the same on all nodes; only tests
+/// change it.</param>
 public sealed class CommandApplier(long keptRequests = Limits.KeptRequests)
 {
     private readonly RowChanges _changes = new();
@@ -30,12 +33,12 @@ public sealed class CommandApplier(long keptRequests = Limits.KeptRequests)
                 $"the command's time {envelope.TimeMs} is not in milliseconds since 1970; nothing was changed. Set the clock of the leader's machine."));
         }
 
-        // The time is the cluster's and never goes back, whoever leads (invariant 4). Only SetTimeBack does that.
+        // Cluster time never decreases, even when the leader changes (invariant 4). Only SetTimeBack can lower it.
         var state = envelope.TimeMs > before.TimeMs ? before with { TimeMs = envelope.TimeMs } : before;
         var id = new RequestId(envelope.RequestId, new LogIndex(envelope.RequestIndex));
         if (!id.IsNone && Earlier(id, records, command.Index) is { } earlier)
         {
-            // Time that passes without Deletions.Pass would end what was deleted too early.
+            // Advancing the time without Deletions.Pass would make deleted components expire too early.
             return Unchanged(before.Cluster is { ClusterVersion: >= CommandVersions.Fourth } ? before : state, command.Index, earlier);
         }
 
@@ -67,7 +70,10 @@ public sealed class CommandApplier(long keptRequests = Limits.KeptRequests)
         }
     }
 
-    /// <summary>The reply to a request that must not be applied, because it is repeated, malformed or too old (invariant 5).</summary>
+    /// <summary>
+    /// Returns the reply for a request that must not be applied, because it is a duplicate, malformed or too old (invariant 5).
+    /// Returns null otherwise.
+    /// </summary>
     private CommandReply? Earlier(RequestId id, IRecords records, LogIndex index)
     {
         if (!id.IsValid)
@@ -84,7 +90,9 @@ public sealed class CommandApplier(long keptRequests = Limits.KeptRequests)
         return records.FindReply(id);
     }
 
-    /// <summary>Keeps the reply. An old one is deleted once <see cref="Earlier"/> no longer looks it up.</summary>
+    /// <summary>
+    /// Stores the reply for duplicate detection, and deletes replies that are too old for <see cref="Earlier"/> to look up.
+    /// </summary>
     private void Remember(Draft draft, IRecords records, LogIndex index, RequestId id, CommandReply reply)
     {
         for (var number = 0; number < Limits.PrunedRequests; number++)
@@ -116,8 +124,9 @@ public sealed class CommandApplier(long keptRequests = Limits.KeptRequests)
     }
 
     /// <summary>
-    /// A handler that throws does so on every node, and again after each restart: the command is refused everywhere in the same words, or no node would go on.
-    /// What reading a row may throw is none of these: that is this node's own trouble.
+    /// Turns a bug in a handler into the same rejection on every node. Otherwise the handler would throw on all nodes, again
+    /// after every restart, and stop the cluster. Errors from reading a row are not caught, because they are specific to this
+    /// node.
     /// </summary>
     private static CommandReply TryDispatch(Draft draft, IRecords records, CommandEnvelope envelope, out Exception? fault)
     {
@@ -172,7 +181,10 @@ public sealed class CommandApplier(long keptRequests = Limits.KeptRequests)
         _ => Reply.Invalid("the entry holds no command that this version knows; nothing was changed"),
     };
 
-    /// <summary>Each variable and event names the actor of its change. Mostly that is the last actor again, so they share one object.</summary>
+    /// <summary>
+    /// Every variable and event refers to the actor of its change. Consecutive commands usually have the same actor, so the
+    /// object is reused to save memory.
+    /// </summary>
     private static Actor ActorOf(CommandEnvelope envelope, Actor last)
     {
         var node = Clip.To(envelope.Actor?.Node ?? "", Names.MaxName);
@@ -194,6 +206,6 @@ public sealed class CommandApplier(long keptRequests = Limits.KeptRequests)
 
 /// <summary>The result of a command: its reply, the new state, and the rows that changed, events included.</summary>
 /// <param name="Changes">Valid until the next command is applied.</param>
-/// <param name="Remembered">The request whose reply is among them.</param>
-/// <param name="Fault">Of this program, because of which the command was refused.</param>
+/// <param name="Remembered">The request whose reply is stored with the changes.</param>
+/// <param name="Fault">The internal error (a bug) that caused the command to be rejected, if any.</param>
 public readonly record struct Outcome(CommandReply Reply, ClusterState After, RowChanges Changes, RequestId? Remembered, Exception? Fault = null);

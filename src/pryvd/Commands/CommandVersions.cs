@@ -18,16 +18,19 @@ public static class CommandVersions
     /// <summary>All that nodes of 0.1 do not know. Until 0.6: whatever asks whether the cluster or a node has this version.</summary>
     public const uint Second = 2;
 
-    /// <summary>All that nodes of 0.2 do not know.</summary>
+    /// <summary>Adds everything that 0.2 does not support.</summary>
     public const uint Third = 3;
 
-    /// <summary>All that nodes of 0.3 do not know.</summary>
+    /// <summary>Adds everything that 0.3 does not support.</summary>
     public const uint Fourth = 4;
 
     /// <summary>Everything that nodes of 0.4 do not know.</summary>
     public const uint Fifth = 5;
 
-    /// <summary>The version that a node must know to apply the command: that of its newest field, word, setting or key of a component.</summary>
+    /// <summary>
+    /// Returns the version that a node must support to apply the command: that of the newest field, value, setting or component
+    /// key that it uses.
+    /// </summary>
     public static uint Of(CommandEnvelope command) => Math.Max(FieldVersions.Of(command), command.CommandCase switch
     {
         Case.SetVars => command.SetVars.Writes.Aggregate(First, (needs, write) => Math.Max(needs, SettingRule.SinceOf(write.Key))),
@@ -35,25 +38,31 @@ public static class CommandVersions
         _ => First,
     });
 
-    /// <summary>Nodes that know less do not run beside this one. Their cluster goes to the release between them first.</summary>
+    /// <summary>
+    /// The oldest version that can run in the same cluster as this one. Older clusters must upgrade to the intermediate release
+    /// first.
+    /// </summary>
     public const uint Beside = Third;
 
-    /// <summary>The version with which the command does all that it can: a component that is put keeps its earlier versions, and one of them comes back when the new one fails, and who has left an instance is remembered.</summary>
+    /// <summary>
+    /// Returns the version at which the command has its full effect: putting a component keeps earlier versions for automatic
+    /// rollback, and users removed from an instance leave a tombstone.
+    /// </summary>
     public static uint Wanted(CommandEnvelope command) => command.CommandCase is Case.PutComponent or Case.RemoveUsers || command.PutJob is { Users.Count: > 0 } || ChangesHistory(command) ? Math.Max(Fifth, Of(command)) : Of(command);
 
     /// <summary>These decisions record which copies of an instance's data exist, from version 5 on.</summary>
     private static bool ChangesHistory(CommandEnvelope command) =>
         command.Decide?.Decisions.Any(decision => decision.Action is DecideCommand.StandbyAction or "remove") == true;
 
-    /// <summary>A node that does not know the version; null when all do.</summary>
+    /// <summary>Returns a node that does not support the version, or null if all do.</summary>
     public static Node? Behind(ClusterState state, uint version) => state.Nodes.Living.FirstOrDefault(node => node.CommandVersion < version);
 
     /// <summary>
-    /// What a leader does before it writes a command to the log. A node stops at a command that it does not know, and at the raise itself, so neither is written
-    /// while there is such a node.
+    /// Checked by the leader before it appends a command to the log. A node stops at a command or version raise that it does not
+    /// support, so neither is written while such a node exists.
     /// </summary>
-    /// <param name="raise">The version that the cluster is raised to first; 0 for none.</param>
-    /// <returns>Why the command is not written; null when it may be.</returns>
+    /// <param name="raise">The version to raise the cluster to first, or 0.</param>
+    /// <returns>The rejection, or null if the command may be written.</returns>
     public static CommandReply? Before(ClusterState state, CommandEnvelope command, out uint raise)
     {
         var (needed, wanted) = (Of(command), Wanted(command));
@@ -62,18 +71,18 @@ public static class CommandVersions
         return raise == 0 ? null : Refusal(state, needed);
     }
 
-    /// <summary>Why nothing that needs the version can be done now, with the nodes that keep it from that; null when all know it.</summary>
+    /// <summary>Returns a rejection that lists the nodes that do not support the version, or null if all do.</summary>
     private static CommandReply? Refusal(ClusterState state, uint version)
     {
         var older = state.Nodes.Living.Where(node => node.CommandVersion < version).Select(node => $"{node.Name} (pryvd {ReleaseOf(node)})").ToList();
         return older.Count == 0 ? null : Reply.Conflict(
             $"this needs pryvd {ReleaseOf(version)} on all nodes, and {older.Count} {(older.Count == 1 ? "has" : "have")} an older one: {string.Join(", ", older.Take(5))}{(older.Count > 5 ? " ..." : "")}. "
-            + "Nothing was changed. Upgrade them first, or decommission those that are gone for good");
+            + "Nothing was changed. Upgrade them first, or decommission those that are permanently gone");
     }
 
     /// <summary>What people call the version that a node runs. Until 0.6: both releases before 0.3 say that they are 0.1.0.</summary>
     public static string ReleaseOf(Node node) => node.CommandVersion < Third ? ReleaseOf(node.CommandVersion) : node.Version;
 
-    /// <summary>The first release that knows a version.</summary>
+    /// <summary>Returns the first release that supports a command set version.</summary>
     public static string ReleaseOf(uint version) => string.Create(CultureInfo.InvariantCulture, $"0.{version}");
 }

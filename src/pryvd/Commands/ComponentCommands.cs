@@ -7,8 +7,8 @@ using Component = Pryvd.Model.Components.Component;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// People's changes to components. Only decisions change instances: the leader's plan carries out a new spec, a stop or a deletion, one instance
-/// after the other.
+/// Applies operators' changes to components. Instances change only through decisions: the leader's plan rolls out a new spec, a
+/// stop or a deletion one instance at a time.
 /// </summary>
 internal static class ComponentCommands
 {
@@ -138,7 +138,10 @@ internal static class ComponentCommands
         return null;
     }
 
-    /// <summary>One program has its data elsewhere in the home than parts have theirs.</summary>
+    /// <summary>
+    /// A single-process component and a component with parts store their data at different paths in the home, so switching
+    /// between them would orphan the data.
+    /// </summary>
     private static bool LosesSight(Draft draft, ComponentSpec old, ComponentSpec spec) =>
         (old.Parts.Count > 0) != (spec.Parts.Count > 0) && old.KeepsData && draft.State.Running.Assignments.Of(old.Name).Any(held => held.HomeMade);
 
@@ -162,7 +165,7 @@ internal static class ComponentCommands
         return SpecRules.Problems(spec, clusterVersion >= CommandVersions.Second) is [var first, ..] ? $"component {spec.Name}, {first.Path}: {first.Message}" : null;
     }
 
-    /// <param name="isReturn">Whether it is a former version that comes back.</param>
+    /// <param name="isReturn">Whether this is a rollback to a previous version.</param>
     public static Component PutNew(Draft draft, Component? old, ComponentSpec spec, string specJson, bool isReturn)
     {
         var deleted = draft.State.Running.Deleted.GetValueOrDefault(spec.Name);
@@ -180,7 +183,13 @@ internal static class ComponentCommands
             Changed = draft.Index,
         };
         var runsOn = old is not null && old.RunVersion == item.RunVersion && !old.Spec.Hooks.ContainsKey(HookNames.Release);
-        item = item with { Released = !spec.Hooks.ContainsKey(HookNames.Release) ? 0 : isReturn || runsOn ? item.RunVersion : old?.Released ?? 0 };
+        long released = 0;
+        if (spec.Hooks.ContainsKey(HookNames.Release))
+        {
+            released = isReturn || runsOn ? item.RunVersion : old?.Released ?? 0;
+        }
+
+        item = item with { Released = released };
         item = item with { Update = UpdateState.Begin(old, item, isReturn, draft.State.Cluster!.ClusterVersion >= CommandVersions.Fourth) };
         draft.Keep(old, item);
         return Change(draft, old, item, "component.put");
@@ -233,7 +242,7 @@ internal static class ComponentCommands
         return null;
     }
 
-    /// <summary>What runs at set times runs now when it is restarted between two of them.</summary>
+    /// <summary>Restarting a scheduled instance between two runs starts a run now.</summary>
     private static bool CanRestart(Component component, Assignment item) => item.Wanted || (item.Spec.Schedule is not null && !component.Stopped && !item.Rollback.BlocksStart);
 
     private static void Restart(Draft draft, Assignment item)

@@ -7,10 +7,16 @@ using Component = Pryvd.Model.Components.Component;
 
 namespace Pryvd.Commands;
 
-/// <content>What gives data or the right to change it to another node. Each is one entry, so there is no moment between.</content>
+/// <summary>
+/// Decisions that transfer data, or the right to write it, to another node. Each is a single log entry, so there is no
+/// intermediate state.
+/// </summary>
 internal static partial class DecideCommand
 {
-    /// <summary>The one entry that gives a home away (invariant 11): all data is at the other node, and nothing runs here.</summary>
+    /// <summary>
+    /// Transfers a home to another node, which no other entry does (invariant 11). All data must be on the target node and the
+    /// instance must be stopped.
+    /// </summary>
     private static string? Move(Draft draft, Decision decision, Component component, Assignment old, long job)
     {
         var id = new NodeId(decision.NodeId);
@@ -41,7 +47,7 @@ internal static partial class DecideCommand
             Standby = old.Standby == id ? null : old.Standby,
             History = DataHistories.AfterMove(old, id),
         };
-        // Without data there is no home to give, and what another spec left of one is none of this job's.
+        // An instance without data has no home to transfer. A home left behind by an earlier spec does not belong to this job.
         next = old.Spec.KeepsData ? next : next with { HomeMade = false, HomeJob = HomeOn(draft, decision, old).Job };
         draft.Change(old, WithReason(next, decision), "instance.moved");
         return null;
@@ -78,7 +84,10 @@ internal static partial class DecideCommand
         return null;
     }
 
-    /// <summary>Who keeps the standby. The assignment's own index stays, since nothing changes for the node that has the home.</summary>
+    /// <summary>
+    /// Sets the standby node. The assignment's change index stays the same, because nothing changes for the node that has the
+    /// home.
+    /// </summary>
     private static string? Keep(Draft draft, Decision decision, Assignment old)
     {
         NodeId? keeper = decision.NodeId.Length == 0 ? null : new NodeId(decision.NodeId);
@@ -98,7 +107,7 @@ internal static partial class DecideCommand
         return null;
     }
 
-    /// <summary>The roles of both copies change in one entry, so there is never a moment with two primaries or with none.</summary>
+    /// <summary>Changes the roles of both copies in one entry, so there are never two primaries, or none.</summary>
     private static string? MakePrimary(Draft draft, Decision decision, Component component, Assignment old)
     {
         var primary = draft.State.Running.Assignments.PrimaryOf(old.Instance);

@@ -3,7 +3,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Commands;
 
-/// <content>Which followers have all that their primary acknowledged. It is replicated, because it decides who may take over after a power failure everywhere.</content>
+/// <summary>
+/// Tracks which followers have every write that their primary acknowledged. This is replicated, because it determines which
+/// follower may be promoted after a cluster-wide power failure.
+/// </summary>
 internal static partial class DecideCommand
 {
     private static string? Sync(Draft draft, Decision decision, Assignment old)
@@ -18,7 +21,7 @@ internal static partial class DecideCommand
         return null;
     }
 
-    /// <summary>From then on every node can say since when nobody takes over.</summary>
+    /// <summary>Records when the wait for a failover began, so that every node can report it.</summary>
     private static string? Await(Draft draft, Decision decision, Assignment old)
     {
         var next = old with { AwaitingMs = draft.TimeMs };
@@ -27,7 +30,10 @@ internal static partial class DecideCommand
         return null;
     }
 
-    /// <summary>They have to show first that they have what their primary has: it is another one, or their data may be.</summary>
+    /// <summary>
+    /// Marks copies as out of sync because their primary or their data may have changed. They must prove again that they have
+    /// caught up.
+    /// </summary>
     public static void Unsync(Draft draft, IEnumerable<Assignment> copies)
     {
         foreach (var copy in copies.Where(copy => copy.InSync).ToList())
@@ -36,7 +42,7 @@ internal static partial class DecideCommand
         }
     }
 
-    /// <summary>The assignment's own index stays, since nothing changes for the node that has it.</summary>
+    /// <summary>The assignment's change index stays the same, because nothing changes for its node.</summary>
     private static void Set(Draft draft, Assignment old, Decision decision, bool isInSync)
     {
         if (old.InSync != isInSync)

@@ -10,8 +10,8 @@ using Component = Pryvd.Model.Components.Component;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// The leader's decisions. Each is judged on its own: one whose records have changed is refused by its position, and the others are carried out (O4).
-/// Each decision and its reason are an event (O5).
+/// Applies the leader's decisions. Each is validated separately: a decision whose records have changed since planning is rejected
+/// by its position in the command, and the others are applied (O4). Each decision is recorded as an event with its reason (O5).
 /// </summary>
 internal static partial class DecideCommand
 {
@@ -52,11 +52,11 @@ internal static partial class DecideCommand
         return reply;
     }
 
-    /// <summary>A decision of a job. Only these give a home away.</summary>
+    /// <summary>Applies a decision made by a job. Only jobs can transfer a home to another node.</summary>
     public static string? ApplyForJob(Draft draft, Decision decision, long job) => Apply(draft, decision, job);
 
-    /// <summary>Why the decision is refused; null when it was carried out.</summary>
-    /// <param name="job">0 for the leader's own.</param>
+    /// <summary>Applies the decision and returns null, or returns the reason for rejecting it.</summary>
+    /// <param name="job">The job that made the decision, or 0 for the planner.</param>
     private static string? Apply(Draft draft, Decision decision, long job = 0)
     {
         var instance = InstanceId.Of(decision.Component, decision.Ordinal);
@@ -165,17 +165,31 @@ internal static partial class DecideCommand
         };
     }
 
-    /// <summary>What is known of the data that the instance has on that node, or left there: nothing starts on older data unasked because it was removed for a while.</summary>
-    private static (bool IsMade, long Job, long From) HomeOn(Draft draft, Decision decision, Assignment? old) =>
-        old?.Node.Value == decision.NodeId ? (old.HomeMade, old.HomeJob, old.HomeFrom)
-        : draft.State.Running.LeftHomes.GetValueOrDefault(InstanceId.Of(decision.Component, decision.Ordinal)) is { } left && left.Node.Value == decision.NodeId ? (left.From > 0, left.Job, left.From)
-        : default;
+    /// <summary>
+    /// Returns what is known about the data that the instance has, or left behind, on the target node. This prevents an instance
+    /// that was removed for a while from silently starting on older data.
+    /// </summary>
+    private static (bool IsMade, long Job, long From) HomeOn(Draft draft, Decision decision, Assignment? old)
+    {
+        if (old is not null && old.Node.Value == decision.NodeId)
+        {
+            return (old.HomeMade, old.HomeJob, old.HomeFrom);
+        }
 
-    /// <summary>The first instance that starts in a version runs its hook.</summary>
+        var left = draft.State.Running.LeftHomes.GetValueOrDefault(InstanceId.Of(decision.Component, decision.Ordinal));
+        if (left is not null && left.Node.Value == decision.NodeId)
+        {
+            return (left.From > 0, left.Job, left.From);
+        }
+
+        return default;
+    }
+
+    /// <summary>The first instance that starts with a new version runs that version's release hook.</summary>
     private static long Release(Draft draft, Component component, InstanceId instance) =>
         component.IsToRelease && !draft.State.Running.Assignments.Of(component.Name).Any(held => held.Release == component.RunVersion && held.Instance != instance) ? component.RunVersion : 0;
 
-    /// <summary>Updates count from it.</summary>
+    /// <summary>The time from which the timeouts of an update are measured.</summary>
     private static long GivenMs(Draft draft, Component component) => component.Spec.Update is null && draft.State.Cluster!.ClusterVersion < CommandVersions.Fourth ? 0 : draft.TimeMs;
 
     private static string? Update(Draft draft, Decision decision, Component component, Assignment old)
@@ -213,7 +227,7 @@ internal static partial class DecideCommand
             GivenMs = component.RunVersion == old.RunVersion ? old.GivenMs : GivenMs(draft, component),
             Verify = component.RunVersion == old.RunVersion ? old.Verify : 0,
             Release = component.RunVersion == old.RunVersion ? old.Release : old.Wanted ? Release(draft, component, old.Instance) : 0,
-            // A new run is a restart, too.
+            // A new run version also satisfies a pending restart.
             Restart = component.RunVersion == old.RunVersion ? old.Restart : Math.Max(old.Restart, component.RestartFrom),
             RestartsChanged = old.RestartsChanged && (component.RunVersion == old.RunVersion || old.Restart >= component.RestartFrom),
             Ports = Numbers(decision.Ports),
@@ -268,7 +282,7 @@ internal static partial class DecideCommand
         return null;
     }
 
-    /// <summary>What may have started meanwhile starts again, so that it is found at its new ports.</summary>
+    /// <summary>Also restarts the instance, in case it has already started, so that it listens on the new ports.</summary>
     private static string? GivePorts(Draft draft, Decision decision, Component component, Assignment old)
     {
         if ((NotRunning(component, old.Instance) ?? BadPorts(draft, decision.Ports, old.Spec, old.Node, old.Instance)) is { } problem)
@@ -352,11 +366,19 @@ internal static partial class DecideCommand
             return $"node {node.Name} was changed at index {node.Changed}, decided was from {decidedFrom}";
         }
 
-        var why = node.State != NodeState.Ready ? node.State.Word() : node.Cordoned ? "cordoned" : node.Role == NodeRole.Witness ? "a witness" : null;
+        var why = node switch
+        {
+            { State: not NodeState.Ready } => node.State.Word(),
+            { Cordoned: true } => "cordoned",
+            { Role: NodeRole.Witness } => "a witness",
+            _ => null,
+        };
         return why is null ? null : $"node {node.Name} takes no instances: it is {why}";
     }
 
-    /// <summary>Each port of the spec needs a number, fixed ones their own, and no other instance on the node may have it.</summary>
+    /// <summary>
+    /// Every port of the spec needs a number, a fixed port must get its own number, and no other instance on the node may use it.
+    /// </summary>
     private static string? BadPorts(Draft draft, MapField<string, int> ports, ComponentSpec spec, NodeId node, InstanceId instance)
     {
         if (ports.Count != spec.Ports.Count || ports.Values.Distinct().Count() < ports.Count)

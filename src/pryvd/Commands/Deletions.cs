@@ -6,17 +6,18 @@ using Component = Pryvd.Model.Components.Component;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Deleted components. Until their time is over, their versions stay here and their data on its nodes, so that a rollback brings both back. The entry that purges
-/// them is the only moment that counts: each node deletes what was made before it (<see cref="ComponentTables.EmptyFrom"/>), whenever it hears of that.
+/// Manages deleted components. Until they expire, their versions stay in the state and their data stays on the nodes, so that a
+/// rollback can restore both. The purge entry is the only cut-off: when a node learns of it, the node deletes all data created
+/// before that entry (<see cref="ComponentTables.EmptyFrom"/>).
 /// </summary>
 internal static class Deletions
 {
-    /// <summary>While any component waits for its end, something is written at least this often.</summary>
+    /// <summary>While any deleted component is waiting to expire, a command is written at least this often.</summary>
     public const long PaceMs = MsOfHour;
 
     private const long MsOfHour = 3_600_000;
 
-    /// <summary>Time for a new leader, too.</summary>
+    /// <summary>Twice the write interval, to allow for a leader change.</summary>
     private const long LongestPauseMs = 2 * PaceMs;
 
     public static LeftData Of(DeleteComponent command) => ComponentWords.TryParse<LeftData>(command.Data, out var data) ? data : LeftData.Stays;
@@ -56,11 +57,12 @@ internal static class Deletions
     }
 
     /// <summary>
-    /// Only the time counts in which the cluster runs. After a longer pause than there can be, it was off, or its clocks leapt, and the ends are as far away as before. So whoever comes back from a holiday
-    /// still has the rest of the week, and a wrong time server ends nothing.
+    /// Only time during which the cluster runs counts towards expiry. An unusually long gap between two commands means that the
+    /// cluster was off or its clocks jumped, so all expiry times are postponed by that gap. Neither downtime nor a wrong time
+    /// server can cause data to be deleted.
     /// </summary>
-    /// <param name="draft">Of the first command after that.</param>
-    /// <param name="passedMs">Since the command before.</param>
+    /// <param name="draft">The transaction of the first command after the gap.</param>
+    /// <param name="passedMs">Time since the previous command.</param>
     public static void Pass(Draft draft, long passedMs)
     {
         if (passedMs > LongestPauseMs)
@@ -69,10 +71,15 @@ internal static class Deletions
         }
     }
 
-    /// <summary>When the time leaps, either way, deleted components keep the rest of theirs.</summary>
+    /// <summary>
+    /// Shifts all expiry times when the clock jumps in either direction, so that the remaining time stays the same.
+    /// </summary>
     public static void MoveEnds(Draft draft, long byMs) => ChangeEnds(draft, endsMs => Math.Max(1, endsMs + byMs));
 
-    /// <summary>A state that was recovered or restored may not know that a component came back. So nothing ends by itself that had an end there.</summary>
+    /// <summary>
+    /// Cancels all expiries. A recovered or restored state may not know that a deleted component was brought back, so its data
+    /// must not be deleted automatically.
+    /// </summary>
     public static void Stay(Draft draft) => ChangeEnds(draft, _ => 0);
 
     private static void ChangeEnds(Draft draft, Func<long, long> change)
@@ -83,8 +90,8 @@ internal static class Deletions
         }
     }
 
-    /// <summary>Ends what stays of a component that is gone already.</summary>
-    /// <returns>Null where there is nothing of it.</returns>
+    /// <summary>Purges what remains of a component that is already deleted.</summary>
+    /// <returns>Null if the command is not a purge, or no such deleted component exists.</returns>
     public static CommandReply? Purge(Draft draft, DeleteComponent command)
     {
         if (Of(command) != LeftData.Purged || draft.State.Running.Deleted.GetValueOrDefault(command.Name) is not { } deleted)

@@ -4,7 +4,9 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
 
-/// <summary>Components and instances: rows that go together. The spec of each assignment stays as long as that.</summary>
+/// <summary>
+/// Changes to components and instances, whose rows depend on each other. A spec is kept as long as an assignment refers to it.
+/// </summary>
 internal sealed partial class Draft
 {
     /// <summary>Puts a component. Its earlier spec stays while an assignment refers to it.</summary>
@@ -20,9 +22,8 @@ internal sealed partial class Draft
         Remove(Tables.DeletedComponents, State.Running.Deleted.GetValueOrDefault(component.Name));
     }
 
-    /// <summary>Removes a component without assignments.</summary>
-    /// <param name="component">That is there.</param>
-    /// <param name="deleted">What is remembered of it.</param>
+    /// <summary>Removes a component that has no assignments.</summary>
+    /// <param name="deleted">The tombstone that replaces the component.</param>
     public void Remove(Component component, DeletedComponent deleted)
     {
         Remove(Tables.Components, component);
@@ -55,10 +56,9 @@ internal sealed partial class Draft
         RemoveSpecIfUnused(item);
     }
 
-    /// <summary>Removes the status of an instance, if it has one.</summary>
     public void RemoveStatus(InstanceId instance) => Remove(Tables.InstanceStatuses, State.Running.Statuses.GetValueOrDefault(instance));
 
-    /// <summary>Removes the grace of a node, if it has one.</summary>
+    /// <summary>Removes the node's grace period, if it has one.</summary>
     public void RemoveGrace(NodeId node)
     {
         if (State.Running.Graces.TryGetValue(node, out var graceMs))

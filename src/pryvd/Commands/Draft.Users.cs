@@ -5,10 +5,13 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Commands;
 
-/// <summary>Where users live. Only how many each instance has is in memory.</summary>
+/// <summary>Changes to the user directory. Only the number of users per instance is kept in memory.</summary>
 internal sealed partial class Draft
 {
-    /// <summary>This entry, for a name that it gives; null where the user's row need not say it, or nodes of 0.3 would write another row.</summary>
+    /// <summary>
+    /// The position of this log entry, stored with a user that the entry creates. Null if the row does not need it (first epoch),
+    /// or if nodes running 0.3 would write a different row.
+    /// </summary>
     public string? GivenHere => State.Cluster is { ClusterVersion: >= CommandVersions.Fourth, Epoch: var epoch } && epoch != Epoch.First ? FormerUserRow.Position(epoch, Index) : null;
 
     public void Put(User user, bool isNew) =>
@@ -16,10 +19,9 @@ internal sealed partial class Draft
 
     public void Remove(User user) => _changes.Delete(Tables.Users, UserRow.Key(user.Component, user.Key));
 
-    /// <summary>Remembers that the instance shall have nothing of the user any more.</summary>
-    /// <param name="instance">It.</param>
-    /// <param name="user">As known until now.</param>
-    /// <param name="isThere">Whether the data is there for certain, and the node deletes it after this.</param>
+    /// <summary>Records that the instance must no longer hold any data of the user.</summary>
+    /// <param name="user">The user's record before the change.</param>
+    /// <param name="isThere">True if the data is known to exist there, so the node deletes it after this entry.</param>
     public void Leave(InstanceId instance, User user, bool isThere = false)
     {
         if (State.Cluster is not { ClusterVersion: >= CommandVersions.Fourth, Epoch: var epoch })
@@ -32,9 +34,12 @@ internal sealed partial class Draft
         _changes.Put(Tables.FormerUsers, FormerUserRow.Key(former), FormerUserRow.Write(former), isNew: false);
     }
 
-    /// <summary>Of each instance one row remains that names nobody, so that a copy that comes back later still is not trusted.</summary>
-    /// <param name="rows">Their keys.</param>
-    /// <param name="beforeMs">All of them left before that.</param>
+    /// <summary>
+    /// Deletes old tombstones. One anonymous row per instance remains, so that a copy from before that point is still distrusted
+    /// if it is restored later.
+    /// </summary>
+    /// <param name="rows">Keys of the tombstones.</param>
+    /// <param name="beforeMs">All of these users were removed before this time.</param>
     public void ForgetFormer(IReadOnlyCollection<string> rows, long beforeMs)
     {
         foreach (var row in rows)
@@ -49,7 +54,7 @@ internal sealed partial class Draft
         }
     }
 
-    /// <summary>To be told of all that came to an instance or left it.</summary>
+    /// <summary>Must be called for every user that is added to or removed from an instance.</summary>
     public void CountUsers(InstanceId instance, long more)
     {
         if (more == 0)

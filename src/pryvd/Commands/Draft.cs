@@ -7,14 +7,14 @@ using Actor = Pryvd.Model.Actor;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// The changes of one command: the new state so far, and the rows to write. When the command is refused halfway, its draft is dropped and nothing has
-/// changed.
+/// The changes of one command: the new state so far, and the rows to write. If the command is rejected halfway, the transaction
+/// is discarded and nothing changes.
 /// </summary>
 internal sealed partial class Draft
 {
     private readonly RowChanges _changes;
 
-    /// <param name="changes">Collects the rows. Its old content is cleared.</param>
+    /// <param name="changes">Collects the rows. Its previous content is cleared.</param>
     public Draft(ClusterState state, LogIndex index, Actor actor, string cause, RowChanges changes)
     {
         _changes = changes;
@@ -35,19 +35,21 @@ internal sealed partial class Draft
 
     public string Cause { get; }
 
-    /// <summary>How many events this command has made so far.</summary>
+    /// <summary>Number of events that this command has emitted so far.</summary>
     public int Events { get; private set; }
 
-    /// <summary>The request whose reply is kept; null when the command had no request id.</summary>
+    /// <summary>The request whose reply is stored, or null if the command had no request id.</summary>
     public RequestId? Remembered { get; private set; }
 
     public void SetTimeBack(long timeMs) => State = State with { TimeMs = timeMs };
 
-    /// <summary>Puts a row, there and in memory. A component has a method of its own, since other rows go with it.</summary>
+    /// <summary>
+    /// Writes a row and updates the in-memory state. Components have their own overload, because other rows depend on them.
+    /// </summary>
     public void Put<T>(Table<T> table, T item) => State = table.Put(State, item, _changes);
 
-    /// <summary>Removes a row; a node and a component have methods of their own.</summary>
-    /// <param name="item">Null where there is none.</param>
+    /// <summary>Removes a row. Nodes and components have their own overloads.</summary>
+    /// <param name="item">If null, nothing is removed.</param>
     public void Remove<T>(Table<T> table, T? item) => State = item is null ? State : table.Remove(State, item, _changes);
 
     public void Remove(Node node)
@@ -71,7 +73,7 @@ internal sealed partial class Draft
         }
     }
 
-    /// <summary>Puts a variable; a new version goes into its history as well.</summary>
+    /// <summary>Writes a variable. A new version is also added to its history.</summary>
     public void Put(ExtraVar item, bool isNewVersion)
     {
         State = State with { Vars = State.Vars.Put(item) };
@@ -93,7 +95,10 @@ internal sealed partial class Draft
     public void RemoveVersion(VarName name, long version) =>
         _changes.Delete(Tables.VarHistory, VarRow.HistoryKey(name, version, stackalloc char[RowKey.Room]));
 
-    /// <summary>A lowered dead timeout is remembered, because nodes still hold leases of the old length.</summary>
+    /// <summary>
+    /// Reloads the settings. If the dead timeout was lowered, the old value is recorded, because nodes still hold leases of the
+    /// old length.
+    /// </summary>
     public void UseSettingsFromVars()
     {
         var before = State.Settings.DeadTimeoutMs;
@@ -104,7 +109,10 @@ internal sealed partial class Draft
         }
     }
 
-    /// <summary>Something was saved now. What was saved longest ago is forgotten when there are too many, which are instances that are gone.</summary>
+    /// <summary>
+    /// Records that the subject was backed up now. Over the limit, the oldest entry is dropped, which normally belongs to an
+    /// instance that no longer exists.
+    /// </summary>
     public void PutBackup(string subject)
     {
         Put(Tables.Backups, KeyValuePair.Create(subject, TimeMs));
@@ -115,7 +123,7 @@ internal sealed partial class Draft
     }
 
     /// <summary>Emits an event about a change (O6). Old and new are JSON text or empty.</summary>
-    /// <param name="cause">Why; null for the cause of the command.</param>
+    /// <param name="cause">The reason, or null to use the command's cause.</param>
     public void Emit(string kind, string subject, string old, string @new, string? cause = null)
     {
         var item = Next(kind, new EventSubject(subject), Utf8Text.From(old), Utf8Text.From(@new)) with { Cause = cause ?? Cause };

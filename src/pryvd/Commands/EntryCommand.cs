@@ -5,7 +5,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Commands;
 
-/// <summary>A command as it was found in the log; null when the bytes are no command.</summary>
+/// <summary>A command decoded from a log entry. The envelope is null if the bytes are not a valid command.</summary>
 public readonly record struct EntryCommand(LogIndex Index, CommandEnvelope? Envelope)
 {
     public static EntryCommand Decode(LogIndex index, ReadOnlySpan<byte> data)
@@ -21,12 +21,15 @@ public readonly record struct EntryCommand(LogIndex Index, CommandEnvelope? Enve
         }
         catch (InvalidProtocolBufferException)
         {
-            // The proposer is told that these bytes are no command. The entry stays in every node's log.
+            // The proposer gets an error reply. The entry stays in every node's log.
             return new EntryCommand(index, null);
         }
     }
 
-    /// <summary>Whether this version must stop before the command (M13), because it does not know its effect.</summary>
+    /// <summary>
+    /// Returns a non-null result if the command needs a newer version, in which case this node must stop applying before it
+    /// (M13).
+    /// </summary>
     public NewerCommand? Gate()
     {
         var needs = Math.Max(Envelope?.Version ?? 0, Envelope?.RaiseClusterVersion?.Version ?? 0);
@@ -34,12 +37,14 @@ public readonly record struct EntryCommand(LogIndex Index, CommandEnvelope? Enve
     }
 }
 
-/// <summary>A command that this version does not understand. Applying stops before it, and nothing is changed, not even the applied index.</summary>
-/// <param name="Needs">The version of the command set that it needs.</param>
+/// <summary>
+/// A command that this version does not understand. Applying stops before it, and nothing is changed, not even the applied index.
+/// </summary>
+/// <param name="Needs">The command set version that the command requires.</param>
 public sealed record NewerCommand(LogIndex Index, uint Needs)
 {
-    /// <summary>What happened, and which version to install: that of a node which understands the command.</summary>
+    /// <summary>Explains what happened and which version to install: that of a node that understands the command.</summary>
     public string Told(ClusterState state) =>
         $"stopped applying before index {Index}: the command there was written by a newer version (it needs command set {Needs}, this build knows {CommandVersions.Known}). "
-        + $"Nothing was harmed; install {(state.Nodes.Living.FirstOrDefault(node => node.CommandVersion >= Needs) is { } newer ? $"pryvd {newer.Version}, as on {newer.Name}," : "the version that the other nodes run")} and start again.";
+        + $"No data was damaged; install {(state.Nodes.Living.FirstOrDefault(node => node.CommandVersion >= Needs) is { } newer ? $"pryvd {newer.Version}, as on {newer.Name}," : "the version that the other nodes run")} and start again.";
 }

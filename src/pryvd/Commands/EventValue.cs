@@ -13,20 +13,20 @@ internal static class EventValue
         json.Bytes.Length <= Limits.EventValueCharacters || json.CharCount <= Limits.EventValueCharacters ? json : Summary(json.Bytes);
 
     /// <summary>
-    /// The value that an event changed, read from the variable's history; the number of the version when the history no longer has it. So events
-    /// never show values that the history has forgotten.
+    /// Reads the old and new values of an event from the variable's history. If a version has been pruned, only its number is
+    /// returned, so events never reveal values that the history no longer has.
     /// </summary>
-    /// <param name="key">Key in the history of the version that the event made.</param>
-    /// <param name="at">The event's index.</param>
-    /// <param name="find">Reads the history.</param>
+    /// <param name="key">History key of the version that the event created.</param>
+    /// <param name="at">The event's log index.</param>
+    /// <param name="find">Looks up a key in the history.</param>
     public static (Utf8Text Old, Utf8Text New) OfVersion(string key, LogIndex at, Func<string, ExtraVar?> find)
     {
         var colon = key.IndexOf(':');
         return colon > 0 && long.TryParse(key.AsSpan(0, colon), NumberStyles.None, CultureInfo.InvariantCulture, out var version)
             ? (version == 1 ? default : Shown(version - 1), Shown(version))
-            : throw new FormatException($"'{key}' is no key of the history");
+            : throw new FormatException($"'{key}' is not a valid history key");
 
-        // A variable that was forgotten and made again counts its versions from 1, so later ones are not meant.
+        // A variable that was pruned and created again restarts at version 1, so ignore versions written after the event.
         Utf8Text Shown(long number) => find($"{number}{key[colon..]}") is { } found && found.Index <= at
             ? Of(found.Shown)
             : new(new CanonicalJson().Number("version", number).End());

@@ -6,32 +6,53 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Commands;
 
-/// <summary>The version of the command set that the fields of a command need, as <c>command.proto</c> marks them with <c>since</c> and <c>words</c>.</summary>
+/// <summary>
+/// Computes the command set version that a command's fields require, from the <c>since</c> and <c>words</c> options in
+/// <c>command.proto</c>.
+/// </summary>
 internal static class FieldVersions
 {
-    /// <summary>By the number of the field in the envelope. Most have nothing to look into.</summary>
+    /// <summary>Keyed by the field number in the envelope. Most commands have no nested fields to inspect.</summary>
     private static readonly Dictionary<int, Mark> Commands = CommandEnvelope.Descriptor.Oneofs.Single().Fields.ToDictionary(field => field.FieldNumber, MarkOf);
 
-    /// <param name="Words">All words that the field may hold, with the version of each; null for free text and numbers.</param>
-    /// <param name="Below">The fields of its message that matter.</param>
+    /// <param name="Words">The allowed values of the field, each with the version that introduced it. Null for free text and
+    /// numbers.</param>
+    /// <param name="Below">The nested fields that can affect the version.</param>
     private sealed record Mark(FieldDescriptor Field, uint Since, Dictionary<string, uint>? Words, Mark[] Below)
     {
         public bool Matters => Since > CommandVersions.First || Words is not null || Below.Length > 0;
     }
 
-    public static uint Of(CommandEnvelope command) =>
-        !Commands.TryGetValue((int)command.CommandCase, out var mark) ? CommandVersions.First
-        : mark.Below.Length == 0 ? mark.Since
-        : Of(mark, command);
+    public static uint Of(CommandEnvelope command)
+    {
+        if (!Commands.TryGetValue((int)command.CommandCase, out var mark))
+        {
+            return CommandVersions.First;
+        }
+
+        return mark.Below.Length == 0 ? mark.Since : Of(mark, command);
+    }
 
     private static uint Of(Mark mark, IMessage message)
     {
         var value = mark.Field.Accessor.GetValue(message);
-        return !(mark.Field.HasPresence ? mark.Field.Accessor.HasValue(message) : IsSet(value)) ? CommandVersions.First
-            : mark.Words is { } words ? Math.Max(mark.Since, words.GetValueOrDefault((string)value!, CommandVersions.Known))
-            : value is IList list ? list.OfType<IMessage>().Aggregate(mark.Since, (needs, item) => Math.Max(needs, OfParts(mark, item)))
-            : value is IMessage part ? Math.Max(mark.Since, OfParts(mark, part))
-            : mark.Since;
+        var isSet = mark.Field.HasPresence ? mark.Field.Accessor.HasValue(message) : IsSet(value);
+        if (!isSet)
+        {
+            return CommandVersions.First;
+        }
+
+        if (mark.Words is { } words)
+        {
+            return Math.Max(mark.Since, words.GetValueOrDefault((string)value!, CommandVersions.Known));
+        }
+
+        return value switch
+        {
+            IList list => list.OfType<IMessage>().Aggregate(mark.Since, (needs, item) => Math.Max(needs, OfParts(mark, item))),
+            IMessage part => Math.Max(mark.Since, OfParts(mark, part)),
+            _ => mark.Since,
+        };
     }
 
     private static uint OfParts(Mark mark, IMessage message)
@@ -45,7 +66,7 @@ internal static class FieldVersions
         return needs;
     }
 
-    /// <summary>Whether a value is sent, of a field that does not say so itself.</summary>
+    /// <summary>Whether a field without explicit presence is serialized, which means that it has a non-default value.</summary>
     private static bool IsSet(object value) => value switch
     {
         "" or false => false,

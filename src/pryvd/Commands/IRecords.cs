@@ -4,22 +4,25 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Commands;
 
-/// <summary>The rows that a command needs and that are not in memory. Reading them changes nothing.</summary>
+/// <summary>Read-only access to the rows that commands need but that are not held in memory.</summary>
 public interface IRecords
 {
-    /// <summary>How many events are kept.</summary>
+    /// <summary>Number of stored events.</summary>
     long EventCount { get; }
 
-    /// <summary>The reply to the request; null when it is not known.</summary>
+    /// <summary>Returns the stored reply to the request, or null if there is none.</summary>
     CommandReply? FindReply(RequestId id);
 
-    /// <summary>Where the user lives; null when the component has none of that key.</summary>
+    /// <summary>Returns the user's record, or null if the component has no user with that key.</summary>
     User? FindUser(string component, string key);
 
-    /// <summary>The event with this many older ones; null when there are fewer.</summary>
+    /// <summary>Returns the n-th oldest event, counting from 0, or null if there are not that many.</summary>
     KeptEvent? OldestEvent(int number);
 
-    /// <summary>The same for requests whose replies are kept, ordered by when their ids were made.</summary>
+    /// <summary>
+    /// Returns the n-th oldest request with a stored reply, counting from 0 in order of id creation, or null if there are not
+    /// that many.
+    /// </summary>
     RequestId? OldestRequest(int number);
 }
 

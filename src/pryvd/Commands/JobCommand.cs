@@ -8,12 +8,12 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Starts a job or takes it one step on (R9). What the steps of a kind are is not known here: the leader decides, from the record that it names, so
-/// that a former leader changes nothing.
+/// Starts a job or advances it by one step (R9). The steps of each job kind are decided by the leader, not here. The command
+/// names the version of the job that it is based on, so a deposed leader cannot change anything.
 /// </summary>
 internal static class JobCommand
 {
-    /// <summary>More than there ever are between two epochs.</summary>
+    /// <summary>Far more than the number of jobs in any epoch.</summary>
     private const long JobsOfEpoch = 1_000_000;
 
     public static CommandReply Apply(Draft draft, IRecords records, PutJob command)
@@ -69,7 +69,7 @@ internal static class JobCommand
     private static bool IsSame(Job job, JobRecord record) =>
         job.State is JobState.Running or JobState.Waiting or JobState.Halted && job.Kind == record.Kind && job.Subjects.SequenceEqual(record.Subjects, StringComparer.Ordinal);
 
-    /// <summary>One job at a time works on a subject (O3).</summary>
+    /// <summary>Only one job at a time may work on a subject (O3).</summary>
     private static CommandReply? SubjectRefusal(Draft draft, PutJob command)
     {
         if (draft.State.Jobs.Values.FirstOrDefault(job => job.IsOpen && job.Id != command.Id && job.Subjects.Any(command.Job.Subjects.Contains)) is not { } first)
@@ -93,9 +93,17 @@ internal static class JobCommand
             return Reply.NotFound($"there is no job {command.Id}; 'pryvd job list' shows those that there are");
         }
 
-        return !before.IsOpen ? Reply.Conflict($"job {before.Id} has ended: it is {before.State.Word()}")
-            : before.Changed.Value != command.Changed ? Reply.Conflict($"job {before.Id} has moved on meanwhile, to its step {before.Step}; nothing was changed. Try again")
-            : null;
+        if (!before.IsOpen)
+        {
+            return Reply.Conflict($"job {before.Id} has ended: it is {before.State.Word()}");
+        }
+
+        if (before.Changed.Value != command.Changed)
+        {
+            return Reply.Conflict($"job {before.Id} has moved on meanwhile, to its step {before.Step}; nothing was changed. Try again");
+        }
+
+        return null;
     }
 
     private static long Put(Draft draft, Job? before, JobRecord record)
@@ -113,19 +121,26 @@ internal static class JobCommand
         };
         var job = JobRecords.Read(known, record, $"{draft.State.Cluster?.Epoch}-{draft.Index}") with { ChangedMs = draft.TimeMs, Changed = draft.Index };
         draft.Put(Tables.Jobs, job);
-        draft.Emit(before is null ? "job.started" : job.IsOpen ? "job.changed" : "job.ended", $"job/{job.Id}", before is null ? "" : JobRow.Show(before), JobRow.Show(job));
+        var eventKind = (before, job.IsOpen) switch
+        {
+            (null, _) => "job.started",
+            (_, true) => "job.changed",
+            _ => "job.ended",
+        };
+        draft.Emit(eventKind, $"job/{job.Id}", before is null ? "" : JobRow.Show(before), JobRow.Show(job));
         Prune(draft, job);
         return job.Id;
     }
 
     /// <summary>
-    /// Numbers only grow, because homes on disks have those of the jobs that brought them. A state that was recovered or restored may not know the last ones, so each epoch has numbers of its own.
+    /// Job ids must only increase, because homes on disk record the id of the job that moved them there. A recovered or restored
+    /// state may not know the latest ids, so each epoch has its own range.
     /// </summary>
     private static long NextId(ClusterState state) => Math.Max(
         state.Jobs.IsEmpty ? 1 : state.Jobs.Keys.Last() + 1,
         state.Cluster is { ClusterVersion: >= CommandVersions.Fourth } cluster ? ((cluster.Epoch.Value - Epoch.First.Value) * JobsOfEpoch) + 1 : 1);
 
-    /// <summary>Of those that have ended the last ones are kept. The newest job always is, so that its number is not used twice.</summary>
+    /// <summary>Keeps only the most recent finished jobs. The newest job is always kept, so that its id is not reused.</summary>
     private static void Prune(Draft draft, Job newest)
     {
         var ended = draft.State.Jobs.Values.Where(job => !job.IsOpen && job != newest).ToList();

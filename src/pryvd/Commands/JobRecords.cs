@@ -10,7 +10,7 @@ namespace Pryvd.Commands;
 /// <summary>Translates jobs to and from the records in commands.</summary>
 public static class JobRecords
 {
-    /// <summary>The command that changes a job, or starts one whose id is 0.</summary>
+    /// <summary>Builds the command that changes a job, or starts one if its id is 0.</summary>
     public static PutJob Of(JobChange change)
     {
         var job = change.Job;
@@ -63,7 +63,7 @@ public static class JobRecords
         return decision;
     }
 
-    /// <summary>What is wrong with the record; null for nothing.</summary>
+    /// <summary>Returns an error message, or null if the record is valid.</summary>
     internal static string? Problem(JobRecord? record)
     {
         if (record is null || !Names.IsName(record.Kind) || !Names.IsName(record.Step) || !Words.TryParseJobState(record.State, out _))
@@ -82,10 +82,10 @@ public static class JobRecords
             : null;
     }
 
-    /// <summary>A user's name in it is people's text.</summary>
+    /// <summary>A user subject contains the user's name, which allows more characters than a key.</summary>
     private static bool IsSubject(string text) => Names.IsKey(text) || (text.StartsWith(UserEvent.Subject, StringComparison.Ordinal) && UserName.CanKeep(text[(text.LastIndexOf('/') + 1)..]));
 
-    /// <summary>The job with what steps may change, from a checked record.</summary>
+    /// <summary>Returns the job with its mutable fields taken from a validated record.</summary>
     internal static Job Read(Job job, JobRecord record, string newWork) => job with
     {
         Subjects = [.. record.Subjects],

@@ -10,7 +10,10 @@ internal static class JsonBytes
 {
     private static readonly JsonReaderOptions Options = new() { MaxDepth = Limits.JsonDepth };
 
-    /// <summary>Whether it is one valid JSON value. The reader does not check the text between quotes.</summary>
+    /// <summary>
+    /// Whether the bytes are exactly one valid JSON value. UTF-8 is validated separately, because the reader does not check the
+    /// content of strings.
+    /// </summary>
     public static bool IsValid(ReadOnlySpan<byte> json)
     {
         var reader = new Utf8JsonReader(json, Options);
@@ -24,12 +27,11 @@ internal static class JsonBytes
         }
         catch (JsonException)
         {
-            // Not parsing is the answer.
             return false;
         }
     }
 
-    /// <summary>Without white space around it; the same bytes where there is none.</summary>
+    /// <summary>Removes surrounding white space. Does not copy the bytes if there is none.</summary>
     public static Utf8Text Trimmed(ByteString json)
     {
         var trimmed = json.Span.Trim(" \t\r\n"u8);

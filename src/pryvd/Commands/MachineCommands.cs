@@ -5,12 +5,15 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
 
-/// <summary>Records what sources of machines say, and why a dead node is not retired.</summary>
+/// <summary>Records the machines that discovery sources list, and why a dead node is not retired.</summary>
 internal static class MachineCommands
 {
     private const int MostNamed = 100;
 
-    /// <summary>Replaces all that was known from the source. An event tells what is new, however many machines there are.</summary>
+    /// <summary>
+    /// Replaces everything known from the source. Changes are summarized in one event per kind, regardless of the number of
+    /// machines.
+    /// </summary>
     public static CommandReply Apply(Draft draft, RecordSource command)
     {
         var old = draft.State.Sources.GetValueOrDefault(command.Name);
@@ -69,7 +72,9 @@ internal static class MachineCommands
         }
     }
 
-    /// <summary>A problem is told when it begins and when it is over: a source may fail in another way each time.</summary>
+    /// <summary>
+    /// Emits an error event only when a source starts or stops failing, because the error text may differ on each attempt.
+    /// </summary>
     private static void Tell(Draft draft, MachineSource old, MachineSource now)
     {
         if (old.Problem.Length == 0 != (now.Problem.Length == 0))

@@ -15,7 +15,7 @@ internal static class MemberCommands
             return refusal;
         }
 
-        // An observer has no member, and only its disk to speak of.
+        // An observer has no member id, so it rejoins only to report an older disk.
         if ((!MemberId.TryParse(command.NewMember, out var member) && !(node.Member.IsNone && command is { DiskMs: > 0, NewMember: "" })) || NodeRecords.ReportProblem(command.Address, "", "") is not null)
         {
             return Reply.Invalid($"node {node.Name} cannot rejoin as member '{Clip.To(command.NewMember, Names.MaxName)}' at '{Clip.To(command.Address, Names.MaxName)}': a member id and HOST:PORT are needed");
@@ -83,14 +83,19 @@ internal static class MemberCommands
 
     private static CommandReply Rejoin(Draft draft, Node node, MemberId member, RejoinNode command)
     {
-        // A node in maintenance or being drained stays that. Any other node has to catch up before it is ready again. An observer that becomes a
-        // candidate keeps its node state as well, since it already holds the cluster's state.
+        // A node in maintenance or being drained keeps that state. Any other node must catch up before it is ready again. An
+        // observer that becomes a candidate also keeps its state, since it already has the cluster's data.
         var was = node.IsSilent ? node.Returning : node.State;
         var keepsState = was is NodeState.Maintenance or NodeState.Draining or NodeState.Decommissioning;
-        var state = node.Member.IsNone ? node.State : keepsState ? was : NodeState.Commissioning;
+        var state = node.State;
+        if (!node.Member.IsNone)
+        {
+            state = keepsState ? was : NodeState.Commissioning;
+        }
+
         if ((!node.Member.IsNone || command.DiskMs > 0) && draft.State.Cluster!.ClusterVersion >= CommandVersions.Fourth)
         {
-            // Its disk may be an older copy, with older data: nobody loses writes because such a replica takes over.
+            // The node's disk may be an older copy. Mark its replicas as out of sync, so that promoting one cannot lose writes.
             DecideCommand.Unsync(draft, draft.State.Running.Assignments.On(node.Id));
         }
 

@@ -137,7 +137,7 @@ internal static class NodeCommands
 
     private static Node Tag(Draft draft, Node node, TagSet tags)
     {
-        // The name remembers its tags, so that a node that joins again has them (M4).
+        // Tags are also stored by node name, so that a node that rejoins gets them back (M4).
         draft.Put(Tables.Commissioned, new Commissioned(node.Name, node.Group, tags));
         return draft.Change(node, node with { Tags = tags }, "node.tags");
     }

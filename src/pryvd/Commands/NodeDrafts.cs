@@ -8,13 +8,13 @@ namespace Pryvd.Commands;
 /// <summary>Changes to nodes that several commands share.</summary>
 internal static class NodeDrafts
 {
-    /// <summary>Puts a changed node and emits its event. An unchanged state is no transition.</summary>
+    /// <summary>Writes a changed node and emits its event. A transition is recorded only if the state changed.</summary>
     public static Node Change(this Draft draft, Node? old, Node node, string kind)
     {
         var next = node with { Changed = draft.Index, Transitions = (old?.Transitions ?? 0) + (old?.State == node.State ? 0 : 1) };
         if (next.Transitions != (old?.Transitions ?? 0))
         {
-            // A machine that a source listed was discovered before it came.
+            // A machine that a discovery source listed before it joined starts from the state Discovered.
             var from = old?.State ?? (draft.State.FindMachine(next.Name) is null ? null : NodeState.Discovered);
             draft.Put(new NodeTransition(
                 next.Id, next.Transitions, from, next.State, draft.Cause, draft.Actor, draft.TimeMs, draft.Index));
@@ -31,7 +31,7 @@ internal static class NodeDrafts
         draft.Put(Tables.Revoked, new RevokedCertificate(certificate.Serial, node.Name, why, certificate.NotAfterMs, draft.Index));
     }
 
-    /// <summary>The node, or a refusal when it does not exist or has left.</summary>
+    /// <summary>Finds the node, or returns a rejection if it does not exist or has been removed.</summary>
     public static CommandReply? FindLiving(this Draft draft, string nameOrId, out Node node)
     {
         var found = draft.State.Nodes.Find(nameOrId);
@@ -46,13 +46,16 @@ internal static class NodeDrafts
             : null;
     }
 
-    /// <summary>Whether the certificate of an unknown node may have been revoked and forgotten.</summary>
+    /// <summary>Whether an unknown node's certificate may have been revoked and then pruned from the revocation list.</summary>
     public static bool MayHaveForgotten(ClusterState state, DateTimeOffset notAfter) =>
         state.Revoked.Count > Limits.RevokedCertificates - Limits.PrunedEvents && notAfter.ToUnixTimeMilliseconds() < state.TimeMs;
 
     public static string Subject(string name) => "node/" + name;
 
-    /// <summary>At the bound, revoked certificates that have expired are forgotten. <see cref="MayHaveForgotten"/> keeps them useless.</summary>
+    /// <summary>
+    /// Prunes expired certificates when the revocation list is full. <see cref="MayHaveForgotten"/> ensures that they are still
+    /// rejected.
+    /// </summary>
     private static void ForgetExpired(Draft draft)
     {
         if (draft.State.Revoked.Count < Limits.RevokedCertificates)

@@ -11,7 +11,9 @@ public static class NodeRecords
     private const int HashBytes = 32;
     private const int MaxSerial = 64;
 
-    /// <summary>The node as it is recorded, with its effective tags: its own and the cluster's together.</summary>
+    /// <summary>
+    /// Converts a node to a record with its effective tags: the reported ones merged with those set in the cluster.
+    /// </summary>
     public static NodeRecord Of(Node node)
     {
         var record = new NodeRecord
@@ -36,7 +38,7 @@ public static class NodeRecords
         return record;
     }
 
-    /// <summary>What is wrong with the record of a new node; null for nothing.</summary>
+    /// <summary>Validates the record of a new node. Returns an error message, or null if it is valid.</summary>
     internal static string? Problem(NodeRecord? record)
     {
         if (record is null)
@@ -97,7 +99,7 @@ public static class NodeRecords
 
     internal static MemberId MemberOf(string text) => MemberId.TryParse(text, out var member) ? member : MemberId.None;
 
-    /// <summary>Makes a new node from a checked record. Tags in the record count as reported ones.</summary>
+    /// <summary>Creates a node from a validated record. The record's tags count as reported tags.</summary>
     internal static Node NodeOf(NodeRecord record, NodeState state, LogIndex index) => new()
     {
         Id = new NodeId(record.Id),

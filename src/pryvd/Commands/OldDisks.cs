@@ -8,8 +8,9 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// A node comes back with an older copy of its disk (M14). Where newer data may be elsewhere, nothing starts on the older one: another copy takes over, or a person
-/// decides. What has no other copy, or only older ones, goes on with what there is.
+/// Handles a node that rejoins with an older copy of its disk (M14). If newer data may exist elsewhere, the instance does not
+/// start on the older data: another copy takes over, or an operator decides. Instances with no newer copy continue with the data
+/// they have.
 /// </summary>
 internal static class OldDisks
 {
@@ -32,15 +33,14 @@ internal static class OldDisks
         return Reply.Ok(draft.Change(node, next, "node.old_disk"));
     }
 
-    /// <param name="draft">Of the command that takes the node back.</param>
-    /// <param name="node">With the disk that it came back with.</param>
-    /// <param name="standbys">Of which moment the standbys of its instances are, as far as the leader knows.</param>
+    /// <param name="node">The node, with the disk that it rejoined with.</param>
+    /// <param name="standbys">Snapshot times of the standbys of its instances, as far as the leader knows.</param>
     public static void Settle(Draft draft, Node node, MapField<string, long> standbys)
     {
         var state = draft.State;
         foreach (var held in state.Running.Assignments.On(node.Id).Where(held => held is { HomeMade: true, Spec.KeepsData: true, Role: not InstanceRole.Follower } && HasNewer(state, held, node.OldDisk!, standbys)).ToList())
         {
-            // What its node said was of the newer data.
+            // The last reported status described the newer data.
             draft.RemoveStatus(held.Instance);
             draft.Change(held, held with { Generation = draft.Index.Value, ArrivalGeneration = 0, HomeFrom = draft.Index.Value, Reason = $"node {node.Name} came back with an older disk" }, "instance.outdated");
         }

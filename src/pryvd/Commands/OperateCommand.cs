@@ -4,8 +4,8 @@ using Pryvd.Model;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// An operator's wish for a node (M6). It stays in force whatever the node does, also when the node is silent and comes back. Repeating it changes
-/// nothing, so scripts may do that.
+/// Applies an operator's action to a node (M6). The action stays in effect even if the node becomes unresponsive and returns. It
+/// is idempotent, so scripts can repeat it.
 /// </summary>
 internal static class OperateCommand
 {
@@ -26,7 +26,9 @@ internal static class OperateCommand
         };
     }
 
-    /// <summary>Ends maintenance, draining and cordons: the node takes new instances again, and its silence counts.</summary>
+    /// <summary>
+    /// Ends maintenance, draining and cordons: the node accepts new instances again, and failure detection applies to it again.
+    /// </summary>
     private static CommandReply Restore(Draft draft, Node node)
     {
         var open = node with { Cordoned = false };

@@ -3,8 +3,8 @@ using Pryvd.Model;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// Deletes what is past its bound, a few rows with each command. So no command is ever slow, and every node deletes the same rows at the same index
-/// (invariants 4 and 10).
+/// Deletes rows that exceed their limits, a few with each command. This keeps every command fast, and every node deletes the same
+/// rows at the same index (invariants 4 and 10).
 /// </summary>
 internal static class Pruning
 {
@@ -14,7 +14,9 @@ internal static class Pruning
         PruneDeletedVar(draft);
     }
 
-    /// <summary>Removes versions of a variable that are older than the setting keeps; returns the oldest that is left.</summary>
+    /// <summary>
+    /// Removes versions of a variable beyond the configured history length, and returns the oldest remaining version.
+    /// </summary>
     public static long PruneVersions(Draft draft, VarName name, long newest, long kept)
     {
         var wanted = Math.Max(kept, newest - draft.State.Settings.HistoryMaxVersions + 1);
@@ -31,7 +33,7 @@ internal static class Pruning
     {
         var excess = records.EventCount + draft.Events - draft.State.Settings.EventsMaxCount;
         var horizonMs = draft.TimeMs - (draft.State.Settings.EventsMaxAgeHours * 3_600_000);
-        // A command that makes many events deletes even more, or events would outgrow their bound.
+        // A command that emits many events must prune even more, or the events would grow beyond their limit.
         var most = Math.Max(Limits.PrunedEvents, 2 * draft.Events);
         for (var number = 0; number < most; number++)
         {

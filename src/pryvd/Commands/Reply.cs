@@ -2,7 +2,7 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Commands;
 
-/// <summary>Makes replies; the index is filled in by <see cref="CommandApplier"/>.</summary>
+/// <summary>Creates replies. The index is filled in by <see cref="CommandApplier"/>.</summary>
 internal static class Reply
 {
     public static CommandReply Ok() => new() { Code = ReplyCodes.Ok };
@@ -16,7 +16,7 @@ internal static class Reply
 
     public static CommandReply NotFound(string message) => new() { Code = ReplyCodes.NotFound, Message = message };
 
-    /// <summary>The command could never be applied.</summary>
+    /// <summary>The command is invalid regardless of the state.</summary>
     public static CommandReply Invalid(string message) => new() { Code = ReplyCodes.Invalid, Message = message };
 
     public static CommandReply OutcomeUnknown(string message) => new() { Code = ReplyCodes.OutcomeUnknown, Message = message };

@@ -8,8 +8,8 @@ using Wire = Pryv.Internal.V1;
 namespace Pryvd.Commands;
 
 /// <summary>
-/// A row of table requests: the reply to a request. Its key is the index at which the request's id was made, then the id, so that requests of one
-/// time are together.
+/// A row of the requests table, which holds the reply to a request. The key starts with the log index at which the request id was
+/// created, so that rows sort by age.
 /// </summary>
 public static class RequestRow
 {
@@ -22,7 +22,7 @@ public static class RequestRow
         var colon = key.IndexOf(':');
         return colon > 0 && long.TryParse(key.AsSpan(0, colon), NumberStyles.None, CultureInfo.InvariantCulture, out var madeAt)
             ? new RequestId(key[(colon + 1)..], new LogIndex(madeAt))
-            : throw new RowDamageException($"row '{key}' of requests has no request id for its key");
+            : throw new RowDamageException($"row '{key}' of requests does not have a valid request id as its key");
     }
 
     public static Wire.CommandReply Read(string key, string json) => RowReader.Read(key, json, row => new Wire.CommandReply
@@ -34,7 +34,10 @@ public static class RequestRow
         Node = row.OptionalBytes("node") is { IsEmpty: false } node ? Wire.NodeRecord.Parser.ParseFrom(node) : null,
     });
 
-    /// <summary>Leaves out what nearly all replies have in common: ok, without a message or a node. The bytes are valid until the scratch is used again.</summary>
+    /// <summary>
+    /// Omits the fields that nearly all replies share: code ok, no message and no node. The bytes are valid until the scratch
+    /// buffer is reused.
+    /// </summary>
     public static ReadOnlySpan<byte> Write(Wire.CommandReply reply, CanonicalJson scratch) => scratch.Clear()
         .OptionalText("code", reply.Code == ReplyCodes.Ok ? "" : reply.Code)
         .OptionalText("message", reply.Message)

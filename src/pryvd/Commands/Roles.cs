@@ -3,12 +3,17 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Commands;
 
-/// <summary>Which copy of an instance takes writes. Every node comes to the same answer from the same records (invariant 4).</summary>
+/// <summary>
+/// Decides which copy of an instance accepts writes. Every node computes the same answer from the same records (invariant 4).
+/// </summary>
 public static class Roles
 {
-    /// <summary>What a copy is when it gets a node or another spec: the first copy is the primary, all later ones follow it, and none changes its role.</summary>
-    /// <param name="node">That it gets or has.</param>
-    /// <param name="old">The copy as it was; null when it is new.</param>
+    /// <summary>
+    /// Returns the role of a copy that is being placed or updated. The first copy is the primary, later ones are followers, and
+    /// an existing copy keeps its role.
+    /// </summary>
+    /// <param name="node">The node that the copy is or will be on.</param>
+    /// <param name="old">The previous assignment, or null for a new copy.</param>
     public static InstanceRole Of(ComponentTables running, ComponentSpec spec, InstanceId instance, NodeId node, Assignment? old) => old switch
     {
         { Role: InstanceRole.Follower } => InstanceRole.Follower,
@@ -18,7 +23,7 @@ public static class Roles
         _ => running.Assignments.CopiesOf(instance).Any() ? InstanceRole.Follower : InstanceRole.Primary,
     };
 
-    /// <summary>Of an instance that was removed, only who was the primary is sure to have all data.</summary>
+    /// <summary>After an instance was removed, only the home of its last primary is certain to have all data.</summary>
     private static LeftHome? LeftByPrimary(ComponentTables running, InstanceId instance) =>
         Enumerable.Range(0, ComponentSpec.MaxReplicas).Select(copy => running.LeftHomes.GetValueOrDefault(instance with { Copy = copy })).FirstOrDefault(left => left is { WasPrimary: true });
 }

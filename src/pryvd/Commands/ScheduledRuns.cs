@@ -3,15 +3,19 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Commands;
 
-/// <summary>What the records keep of instances that run at set times. Between two runs such an instance is not wanted.</summary>
+/// <summary>
+/// Maintains the run records of scheduled instances. Between two runs, such an instance has Wanted set to false.
+/// </summary>
 internal static class ScheduledRuns
 {
-    /// <summary>Of each instance.</summary>
+    /// <summary>Per instance.</summary>
     private const int MostKept = 10;
 
     private const int MostCharacters = 200;
 
-    /// <summary>A new instance waits for its time. A run that the former node has not finished is made again.</summary>
+    /// <summary>
+    /// A new instance waits for its next scheduled time. A run that the previous node did not finish is repeated.
+    /// </summary>
     public static Assignment Placed(Draft draft, Assignment placed, Assignment? old) => placed.Spec.Schedule is null ? placed : placed with
     {
         Wanted = old is { Wanted: true, Spec.Schedule: not null } && !IsOver(draft, old),
@@ -30,12 +34,20 @@ internal static class ScheduledRuns
         }
 
         var status = draft.State.Running.StatusOf(item);
-        var failure = RunOnce.IsDone(item, status) ? "" : RunOnce.HasGivenUp(item, status) ? status!.Detail : "it was stopped before it had ended";
+        var failure = "";
+        if (!RunOnce.IsDone(item, status))
+        {
+            failure = RunOnce.HasGivenUp(item, status) ? status!.Detail : "it was stopped before it had ended";
+        }
+
         var run = new PastRun(item.SeenMs, IsOver(draft, item) ? status!.SinceMs : draft.TimeMs, Clip.To(failure, MostCharacters));
         return item with { Wanted = false, SeenMs = draft.TimeMs, Runs = [.. item.Runs.TakeLast(MostKept - 1), run] };
     }
 
-    /// <summary>Times before a schedule was set, or changed, are not made up for. What ran all the time until then ends.</summary>
+    /// <summary>
+    /// Runs that were due before the schedule was set or changed are skipped. An instance that ran continuously until then is
+    /// stopped.
+    /// </summary>
     public static Assignment Updated(Draft draft, Assignment old, Assignment next) => next.Spec.Schedule == old.Spec.Schedule ? next : next with
     {
         Wanted = next.Wanted && old.Spec.Schedule is not null,
@@ -43,7 +55,7 @@ internal static class ScheduledRuns
         Runs = next.Spec.Schedule is null ? [] : next.Runs,
     };
 
-    /// <summary>Times at which a component was stopped are not made up for either.</summary>
+    /// <summary>Runs that were due while the component was stopped are skipped.</summary>
     public static void Resume(Draft draft, Component component)
     {
         foreach (var item in component.Spec.Schedule is null ? [] : draft.State.Running.Assignments.Of(component.Name).Where(item => !item.Wanted && item.SeenMs > 0).ToList())

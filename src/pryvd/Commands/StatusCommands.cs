@@ -6,10 +6,13 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
 
-/// <summary>Records the statuses that nodes report, and the graces of their planned stops.</summary>
+/// <summary>Records the statuses that nodes report, and the grace periods of their planned stops.</summary>
 internal static class StatusCommands
 {
-    /// <summary>A node may report only what it holds now. A status of another generation or of another node's instance is refused by its position.</summary>
+    /// <summary>
+    /// A node may report only on its current assignments. A status for another generation or another node's instance is rejected
+    /// by its position in the command.
+    /// </summary>
     public static CommandReply Apply(Draft draft, RecordStatuses command)
     {
         var count = command.Nodes.Sum(node => (long)node.Statuses.Count);
@@ -84,7 +87,7 @@ internal static class StatusCommands
 
         if (assignment.HomeFrom > 0 && state == InstanceState.Healthy)
         {
-            // Somebody has decided with which data it goes on.
+            // The instance is healthy again, so it has been decided which data it continues with.
             draft.Put(draft.State.Running.Assignments.Find(instance)! with { HomeFrom = 0 });
         }
 
@@ -93,14 +96,17 @@ internal static class StatusCommands
         return null;
     }
 
-    /// <summary>Its hook has run when an instance is well in a version. The others need not run it, nor does this one when it starts again.</summary>
+    /// <summary>
+    /// Once an instance is healthy in a version, its release hook has run. Other instances need not run the hook, nor does this
+    /// one after a restart.
+    /// </summary>
     private static void NoteRelease(Draft draft, InstanceId instance)
     {
         if (draft.State.Running.Assignments.Find(instance) is { Release: > 0 } held && draft.State.Running.IsWell(held))
         {
             draft.Change(held, held with { Release = 0 }, "instance.released");
 
-            // A version that has come back meanwhile needs no hook, and must not seem to.
+            // A version that was rolled back to in the meantime needs no hook, and must not appear to need one.
             if (draft.State.Running.Components[instance.Component] is { IsToRelease: true } component)
             {
                 draft.Put(component with { Released = held.RunVersion, Changed = draft.Index });
@@ -133,7 +139,7 @@ internal static class StatusCommands
         draft.Emit("instance.status", InstanceDrafts.Subject(status.Instance), old is null ? "" : InstanceStatusRow.Show(old), InstanceStatusRow.Show(status));
     }
 
-    /// <summary>Another version is healthy since it is that, though nobody heard of a moment without health.</summary>
+    /// <summary>A new version or restart resets the status timestamp, even if no other state was reported in between.</summary>
     private static bool IsOfOneRun(Draft draft, InstanceStatus old, StatusRecord record, InstanceState state) => old.State == state
         && (draft.State.Cluster!.ClusterVersion < CommandVersions.Second || (old.SpecVersion, old.Restart) == (record.SpecVersion, record.Restart));
 

@@ -4,7 +4,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
 
-/// <summary>Makes and revokes join tokens.</summary>
+/// <summary>Creates and revokes join tokens.</summary>
 internal static class TokenCommands
 {
     private const int HashBytes = 32;
@@ -68,7 +68,10 @@ internal static class TokenCommands
         draft.Emit(kind, "token/" + token.Id, before, TokenRow.Show(token, draft.TimeMs));
     }
 
-    /// <summary>Valid tokens keep the rest of their lives. A token that had expired by the wrong time is valid again only if it was made before that.</summary>
+    /// <summary>
+    /// Adjusts expiry times when the cluster time is set back. Valid tokens keep their remaining lifetime. A token that expired
+    /// only because of the wrong time becomes valid again only if it was created before the clock went wrong.
+    /// </summary>
     public static void SetTimeBack(Draft draft, long fromMs, long toMs)
     {
         foreach (var token in draft.State.Tokens.Values.Where(token => token.ExpiresMs > toMs + Limits.TokenMaxLifeMs || token.ExpiresMs > fromMs).ToList())
@@ -92,7 +95,10 @@ internal static class TokenCommands
         return NodeRecords.RoleProblem(command.Role);
     }
 
-    /// <summary>A used token answers retries of its node while there is room. At the bound, expired tokens go first, then the oldest of those that can admit nobody.</summary>
+    /// <summary>
+    /// Used tokens are kept as long as possible, to answer retries from their nodes. At the limit, expired tokens are deleted
+    /// first, then the oldest used or revoked ones.
+    /// </summary>
     private static void MakeRoom(Draft draft)
     {
         if (draft.State.Tokens.Count < Limits.Tokens)

@@ -7,7 +7,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
 
-/// <summary>Records what a receiver of messages was told.</summary>
+/// <summary>Records which alerts have been sent to a receiver.</summary>
 internal static class ToldCommand
 {
     public static CommandReply Apply(Draft draft, RecordTold command)
@@ -37,12 +37,17 @@ internal static class ToldCommand
         return Reply.Ok();
     }
 
-    private static string? Problem(RecordTold command) =>
-        !Names.IsName(command.Receiver) || command.Problem.Length > Told.MaxProblem || command.Open.Count > Told.MaxOpen || command.Open.Any(matter => matter.Key.Length is 0 or > Notice.MaxKey)
-            ? $"a receiver has a name, a problem of at most {Told.MaxProblem} characters and at most {Told.MaxOpen} matters of at most {Notice.MaxKey} characters"
-            : command.Open.DistinctBy(matter => matter.Key).Count() < command.Open.Count ? "a matter is there twice" : null;
+    private static string? Problem(RecordTold command)
+    {
+        if (!Names.IsName(command.Receiver) || command.Problem.Length > Told.MaxProblem || command.Open.Count > Told.MaxOpen || command.Open.Any(matter => matter.Key.Length is 0 or > Notice.MaxKey))
+        {
+            return $"a receiver has a name, a problem of at most {Told.MaxProblem} characters and at most {Told.MaxOpen} matters of at most {Notice.MaxKey} characters";
+        }
 
-    /// <summary>A problem is told when it begins and when it is over.</summary>
+        return command.Open.DistinctBy(matter => matter.Key).Count() < command.Open.Count ? "a matter is there twice" : null;
+    }
+
+    /// <summary>Emits an error event only when delivery starts or stops failing.</summary>
     private static void Tell(Draft draft, Told old, Told now)
     {
         var subject = "receiver/" + now.Receiver;

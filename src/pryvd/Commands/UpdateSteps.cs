@@ -6,10 +6,10 @@ using Component = Pryvd.Model.Components.Component;
 
 namespace Pryvd.Commands;
 
-/// <summary>Steps of the update of a component as a whole: those that the leader decides, and those that people ask for.</summary>
+/// <summary>Applies the steps of a component's update, whether the leader decides them or an operator requests them.</summary>
 internal static class UpdateSteps
 {
-    /// <summary>Why the step is refused; null when it was made.</summary>
+    /// <summary>Applies the step and returns null, or returns the reason for rejecting it.</summary>
     public static string? Apply(Draft draft, UpdateStep step)
     {
         var component = draft.State.Running.Components.GetValueOrDefault(step.Component);
@@ -28,7 +28,7 @@ internal static class UpdateSteps
         };
     }
 
-    /// <summary>What a person asks for; null when it was done.</summary>
+    /// <summary>Applies an operator's pause, resume or promote request. Returns null on success.</summary>
     public static CommandReply? Apply(Draft draft, Component component, ChangeComponent command)
     {
         if (command.HasPaused && command.Paused != component.Update.IsPaused)
@@ -91,13 +91,14 @@ internal static class UpdateSteps
 
         var back = ComponentCommands.PutNew(draft, component, former.Spec, former.SpecJson, isReturn: true);
 
-        // What comes back is never tried out, also where it runs the same as what failed. Else two versions could take turns.
+        // A rolled-back version is never on trial, even if it runs the same as the failed one. Otherwise two versions could roll
+        // back to each other forever.
         var stage = back.Update.IsTrial && draft.State.Cluster!.ClusterVersion >= CommandVersions.Fourth ? UpdateStage.Returning : back.Update.Stage;
         Change(draft, back, back.Update with { Stage = stage, Failed = component.Version, Reason = reason }, "component.rolled_back", $"version {component.Version} failed: {reason}");
         return null;
     }
 
-    /// <summary>A canary that starts again later is an instance as any other.</summary>
+    /// <summary>A canary that restarts later is treated like any other instance.</summary>
     private static void ForgetVerification(Draft draft, Component component)
     {
         foreach (var held in draft.State.Running.Assignments.Of(component.Name).Where(held => held.Verify != 0).ToList())
@@ -106,7 +107,10 @@ internal static class UpdateSteps
         }
     }
 
-    /// <summary>The event says why in its cause, and shows the update alone: the spec is in the event of the version.</summary>
+    /// <summary>
+    /// The event has the reason as its cause and shows only the update state, because the spec is already in the event that
+    /// created the version.
+    /// </summary>
     private static Component Change(Draft draft, Component component, UpdateState update, string kind, string why)
     {
         var next = component with { Update = update, Changed = draft.Index };

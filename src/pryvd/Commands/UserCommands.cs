@@ -5,10 +5,14 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Commands;
 
-/// <summary>Gives users a home, and forgets them. Many come in one command, so that a million take minutes.</summary>
+/// <summary>
+/// Assigns users to home instances and removes them. One command carries many users, so that a million can be added in minutes.
+/// </summary>
 internal static class UserCommands
 {
-    /// <summary>The reply has the ordinal of each user's home; of one that was known before -1 less that.</summary>
+    /// <summary>
+    /// The reply lists the ordinal of each user's home. For a user that already existed, it lists -1 minus the ordinal.
+    /// </summary>
     public static CommandReply Apply(Draft draft, IRecords records, AddUsers command)
     {
         if (Problem(draft, command) is { } refusal)
@@ -93,8 +97,8 @@ internal static class UserCommands
         return Reply.Ok();
     }
 
-    /// <summary>Gives a user another home, for a job that has brought the data there (invariant 11).</summary>
-    /// <returns>Why not; null when it is done.</returns>
+    /// <summary>Changes a user's home, for a job that has copied the data there (invariant 11).</summary>
+    /// <returns>The reason for rejecting the change, or null on success.</returns>
     public static string? Move(Draft draft, IRecords records, UserChange change)
     {
         var (from, to) = (new InstanceId(change.Component, change.From), new InstanceId(change.Component, change.To));
@@ -139,7 +143,7 @@ internal static class UserCommands
         }
     }
 
-    /// <summary>The same for one who was forgotten.</summary>
+    /// <summary>Adds back a user that was removed, for a job that has restored the data.</summary>
     private static string? Return(Draft draft, IRecords records, UserChange change)
     {
         var user = new User(change.Component, change.Key, change.Name, change.To, draft.Index) { GivenAt = draft.GivenHere };
@@ -189,7 +193,7 @@ internal static class UserCommands
     private static bool Exists(Draft draft, Component component, int ordinal) =>
         ordinal >= 0 && (ordinal < component.Spec.Count || draft.State.Running.Assignments.Find(new InstanceId(component.Name, ordinal)) is not null);
 
-    /// <summary>The one with the fewest users, or the next one if that is not suitable.</summary>
+    /// <summary>Picks the instance with the fewest users, or the next one if that instance is not suitable.</summary>
     private static int Least(PriorityQueue<int, (long Users, int Ordinal)> takers, Func<int, bool> suits)
     {
         takers.TryDequeue(out var ordinal, out var count);
@@ -205,7 +209,10 @@ internal static class UserCommands
 
     private static long CountOf(Draft draft, string component, int ordinal) => draft.State.UserCounts.GetValueOrDefault(new InstanceId(component, ordinal));
 
-    /// <summary>Counts them and tells watchers. Events name many users each: one for each user would push all others out of the history.</summary>
+    /// <summary>
+    /// Updates the user counts and emits events. Each event lists many users, because one event per user would push all other
+    /// events out of the history.
+    /// </summary>
     private static void Told(Draft draft, string kind, string component, IReadOnlyList<User> users, bool isThere)
     {
         foreach (var home in users.GroupBy(user => user.Home).OrderBy(home => home.Key))

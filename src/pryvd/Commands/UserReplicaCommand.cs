@@ -5,7 +5,7 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Commands;
 
-/// <summary>Says which instances keep a copy of a user's data to read from. Their nodes see to the rest.</summary>
+/// <summary>Records which instances keep a read-only copy of a user's data. Their nodes do the copying.</summary>
 internal static class UserReplicaCommand
 {
     public static CommandReply Apply(Draft draft, IRecords records, ReplicateUser command)
@@ -42,7 +42,9 @@ internal static class UserReplicaCommand
         return Reply.Ok();
     }
 
-    /// <summary>Of a user who is removed, or gets a home where a copy was.</summary>
+    /// <summary>
+    /// Removes the replicas of a removed user, or only the replica on the instance that becomes the user's home.
+    /// </summary>
     public static void End(Draft draft, User user, int? onlyAt = null)
     {
         foreach (var replica in draft.State.UserReplicas.Of(user.Component, user.Key).Where(item => onlyAt is null || item.To == onlyAt))
@@ -60,10 +62,28 @@ internal static class UserReplicaCommand
 
     private static string Show(UserReplica replica) => UserEvent.Write(replica.Instance, [replica.Name]);
 
-    private static CommandReply? Problem(Draft draft, User user, UserReplica replica) =>
-        replica.To == user.Home ? Reply.Conflict($"{user.Name} lives in {user.Instance}, so a copy there would be of no use")
-        : replica.Part.Length > 0 && !Names.IsName(replica.Part) ? Reply.Invalid("a part has letters, digits and ._-")
-        : draft.State.Running.Assignments.ServingOf(replica.Instance) is null ? Reply.NotFound($"there is no instance {replica.Instance}; 'pryvd component show {replica.Component}' shows those that there are")
-        : draft.State.UserReplicas.Count >= Limits.UserReplicas ? Reply.Conflict($"there are {Limits.UserReplicas} copies of users, which is the most that may be; end some with 'pryvd user replicate USER --to INSTANCE --end'")
-        : null;
+    private static CommandReply? Problem(Draft draft, User user, UserReplica replica)
+    {
+        if (replica.To == user.Home)
+        {
+            return Reply.Conflict($"{user.Name} lives in {user.Instance}, so a copy there would be of no use");
+        }
+
+        if (replica.Part.Length > 0 && !Names.IsName(replica.Part))
+        {
+            return Reply.Invalid("a part has letters, digits and ._-");
+        }
+
+        if (draft.State.Running.Assignments.ServingOf(replica.Instance) is null)
+        {
+            return Reply.NotFound($"there is no instance {replica.Instance}; 'pryvd component show {replica.Component}' shows those that there are");
+        }
+
+        if (draft.State.UserReplicas.Count >= Limits.UserReplicas)
+        {
+            return Reply.Conflict($"there are {Limits.UserReplicas} copies of users, which is the most that may be; end some with 'pryvd user replicate USER --to INSTANCE --end'");
+        }
+
+        return null;
+    }
 }

@@ -4,10 +4,12 @@ using Pryvd.Model;
 
 namespace Pryvd.Commands;
 
-/// <summary>Writes to variables, which several commands carry. All are checked before one is made.</summary>
+/// <summary>
+/// Validates and applies the variable writes that several commands carry. All writes are validated before any is applied.
+/// </summary>
 internal static class VarWrites
 {
-    /// <summary>Why the writes cannot be made, or null.</summary>
+    /// <summary>Returns a rejection, or null if all writes are valid.</summary>
     public static CommandReply? Check(Draft draft, IReadOnlyList<VarWrite> writes)
     {
         if (writes.Count > Limits.WritesInCommand)
@@ -37,7 +39,9 @@ internal static class VarWrites
         return null;
     }
 
-    /// <summary>Makes checked writes. The reply has the new versions, or says why the result is not allowed.</summary>
+    /// <summary>
+    /// Applies validated writes. The reply has the new versions, or explains why the resulting state is not allowed.
+    /// </summary>
     public static CommandReply Make(Draft draft, IReadOnlyList<VarWrite> writes)
     {
         var reply = Reply.Ok();
@@ -54,7 +58,7 @@ internal static class VarWrites
         return CheckWhole(draft, touchesSettings) ?? reply;
     }
 
-    /// <summary>As <see cref="Make"/>, for a command that also answers with a node.</summary>
+    /// <summary>Like <see cref="Make"/>, for a command whose reply also contains a node.</summary>
     public static CommandReply MakeWith(Draft draft, IReadOnlyList<VarWrite> writes, Node node)
     {
         var reply = Make(draft, writes);
@@ -62,7 +66,7 @@ internal static class VarWrites
         return reply;
     }
 
-    /// <summary>The writes for a node, moved into the scope of that node whatever scope they name.</summary>
+    /// <summary>Returns the writes with their scope replaced by that of the node.</summary>
     public static IReadOnlyList<VarWrite> ForNode(IEnumerable<VarWrite> writes, string node) =>
         [.. writes.Select(write => new VarWrite(write) { Scope = VarScope.OfNode(node).ToString() })];
 
@@ -88,17 +92,19 @@ internal static class VarWrites
             : Reply.Conflict($"{name.Key} in scope {name.Scope} has version {version}, not {ifVersion} (0 means that it does not exist); nothing was changed. Read it again and decide anew.");
     }
 
-    /// <summary>Gives a variable a value, as its next version, whose number is returned.</summary>
+    /// <summary>Writes the next version of a variable and returns its version number.</summary>
     public static long Put(Draft draft, VarName name, Utf8Text value, ByteString @sealed) =>
         Put(draft, name, value, @sealed, isDeleted: false, "var.set");
 
-    /// <summary>Adds a version that says that the variable is deleted; returns its number.</summary>
+    /// <summary>Adds a version that marks the variable as deleted, and returns its version number.</summary>
     public static long Delete(Draft draft, VarName name) =>
         Put(draft, name, default, ByteString.Empty, isDeleted: true, "var.deleted");
 
     public static bool IsSetting(VarName name) => name.Key.StartsWith(Settings.Prefix, StringComparison.Ordinal);
 
-    /// <summary>Whether the variables are allowed as they are now: their bounds, and settings that must fit together.</summary>
+    /// <summary>
+    /// Checks the variables after the writes: the limits on their number and size, and that the settings are consistent.
+    /// </summary>
     public static CommandReply? CheckWhole(Draft draft, bool touchesSettings)
     {
         if (draft.State.Vars.Count > Limits.Vars || draft.State.Vars.Size > Limits.VarBytes)
@@ -121,7 +127,7 @@ internal static class VarWrites
         var version = (old?.Version ?? 0) + 1;
         var item = new ExtraVar
         {
-            // All versions share one name in memory, because they come and go by the thousand.
+            // All versions share one name object to save memory, because thousands of them are created.
             Name = old?.Name ?? name,
             Value = value,
             Sealed = @sealed,
@@ -137,8 +143,8 @@ internal static class VarWrites
         return version;
     }
 
-    /// <summary>Whether the value itself is allowed, in any state of the cluster.</summary>
-    /// <param name="clusterVersion">The version of the command set that decides which settings there are.</param>
+    /// <summary>Validates the value on its own, regardless of other variables.</summary>
+    /// <param name="clusterVersion">The command set version, which determines which settings exist.</param>
     public static CommandReply? CheckValue(VarName name, VarWrite write, uint clusterVersion)
     {
         var isSecret = !write.Sealed.IsEmpty;

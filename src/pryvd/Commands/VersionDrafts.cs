@@ -4,11 +4,11 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Commands;
 
-/// <summary>The history of a component: its last versions, who put them, and what became of them.</summary>
+/// <summary>Maintains a component's history: its recent versions, who applied them, and their outcomes.</summary>
 internal static class VersionDrafts
 {
-    /// <summary>Adds the version that a component has just got, and forgets those past their bound.</summary>
-    /// <param name="former">The component as it was; null when it is new.</param>
+    /// <summary>Adds the component's new version to the history and prunes old versions.</summary>
+    /// <param name="former">The component before the change, or null if it is new.</param>
     public static void Keep(this Draft draft, Component? former, Component item)
     {
         if (draft.State.Cluster is not { ClusterVersion: >= CommandVersions.Second })
@@ -33,7 +33,9 @@ internal static class VersionDrafts
         Prune(draft, item.Name);
     }
 
-    /// <summary>Notes that the present version has run, before a restart hides for how long.</summary>
+    /// <summary>
+    /// Records that the current version has run successfully, before a restart resets the time for which it has been healthy.
+    /// </summary>
     public static void NoteRun(this Draft draft, Component item)
     {
         if (draft.State.Cluster!.ClusterVersion >= CommandVersions.Fourth && draft.State.Running.Versions.Find(item.Name, item.Version) is { Fate: VersionFate.Open }
@@ -43,7 +45,7 @@ internal static class VersionDrafts
         }
     }
 
-    /// <summary>Notes what became of the present version.</summary>
+    /// <summary>Records the outcome of the current version.</summary>
     public static void Settle(this Draft draft, Component item, VersionFate fate, string reason)
     {
         if (draft.State.Running.Versions.Find(item.Name, item.Version) is { } kept)
@@ -52,7 +54,7 @@ internal static class VersionDrafts
         }
     }
 
-    /// <summary>A component may be older than the history.</summary>
+    /// <summary>Creates the history entry if it is missing, because the component may predate version histories.</summary>
     private static void KeepFormer(Draft draft, Component former)
     {
         var kept = draft.State.Running.Versions.Find(former.Name, former.Version) ?? new ComponentVersion
@@ -67,7 +69,10 @@ internal static class VersionDrafts
         draft.Put(Tables.ComponentVersions, kept.Fate == VersionFate.Open && HasRun(draft, former) && (IsSettled(draft.State.Running, former) || draft.State.Cluster!.ClusterVersion < CommandVersions.Third) ? kept with { Fate = VersionFate.Ran } : kept);
     }
 
-    /// <summary>All its instances have the version, and one of them at least has been healthy for a while: the others may have troubles of their own.</summary>
+    /// <summary>
+    /// Whether all instances run the version and at least one has been healthy for long enough. One is sufficient, because the
+    /// others may be failing for unrelated reasons.
+    /// </summary>
     private static bool HasRun(Draft draft, Component item)
     {
         var running = draft.State.Running;

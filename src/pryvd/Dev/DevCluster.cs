@@ -6,31 +6,32 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Dev;
 
-/// <summary>A whole cluster on this machine: real daemons with real data, mutual TLS and all, for trying things out.</summary>
+/// <summary>A complete cluster on this machine for trying things out, with real daemons, real data and mutual TLS.</summary>
 internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : IAsyncDisposable
 {
-    /// <summary>As many addresses as are used here, 127.0.0.1 to .9.</summary>
+    /// <summary>One node for each of the addresses 127.0.0.1 to 127.0.0.9.</summary>
     public const int MostNodes = 9;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Long enough to see what the others do without it.</summary>
+    /// <summary>Long enough to watch how the other nodes react to the failure.</summary>
     private static readonly TimeSpan PauseAfterEnd = TimeSpan.FromSeconds(10);
 
     public string Folder { get; } = folder;
 
     public IReadOnlyList<DevNode> Nodes { get; } = nodes;
 
-    /// <summary>Starts the daemons; a folder with data from before goes on with it.</summary>
+    /// <summary>Starts the daemons. Existing data in the folder is reused.</summary>
     public static DevCluster Start(string folder, int nodes)
     {
         DevFolder.Make(folder, Environment.IsPrivilegedProcess);
         return new DevCluster(folder, [.. Enumerable.Range(1, nodes).Select(n => DevNode.Start(n, folder))]);
     }
 
-    /// <summary>Removes the data of a former start, and nothing else that lies in the folder.</summary>
-    /// <exception cref="DevException">Somebody else has a folder with the name of a node there. Nothing was removed.</exception>
+    /// <summary>Removes the data of a previous run, and nothing else in the folder.</summary>
+    /// <exception cref="DevException">A subfolder has the name of a node but holds unrelated data. Nothing was
+    /// removed.</exception>
     public static void Reset(string folder)
     {
         var foreign = Enumerable.Range(1, MostNodes).Select(number => Path.Combine(folder, $"n{number}")).FirstOrDefault(data => Directory.Exists(data) && !DataVersion.IsIn(data) && Directory.EnumerateFileSystemEntries(data).Any());
@@ -50,7 +51,7 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
         }
     }
 
-    /// <summary>Starts each daemon again that has ended, as systemd would, until stopped.</summary>
+    /// <summary>Restarts daemons that have exited, as systemd would, until cancelled.</summary>
     public async Task KeepAsync(CancellationToken stop)
     {
         var since = new Dictionary<DevNode, long>();
@@ -70,7 +71,9 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
         }
     }
 
-    /// <summary>Makes one cluster of the daemons, as an operator would: init on the first, a token and a join for each other.</summary>
+    /// <summary>
+    /// Forms a cluster as an operator would: init on the first node, then a token and a join for each of the others.
+    /// </summary>
     public async Task FormAsync(Action<string> say, CancellationToken stop)
     {
         foreach (var node in Nodes)
@@ -128,7 +131,7 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
         {
             if (node.HasExited || giveUp.IsOver)
             {
-                throw new DevException($"{node.Name} {(node.HasExited ? "has ended" : otherwise)}. Its log, {node.LogFile}, ends with:\n{node.LastWords()}");
+                throw new DevException($"{node.Name} {(node.HasExited ? "has exited" : otherwise)}. Its log, {node.LogFile}, ends with:\n{node.LastWords()}");
             }
 
             await Task.Delay(Pause, stop).ConfigureAwait(false);

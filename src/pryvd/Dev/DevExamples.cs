@@ -7,19 +7,21 @@ namespace Pryvd.Dev;
 /// <param name="Missing">Why it cannot run on this machine, and what to do; empty where it can.</param>
 internal sealed record DevExample(string Name, string File, string Missing);
 
-/// <summary>The example components, found beside the sources, and given to a cluster by the command line that users have.</summary>
+/// <summary>
+/// Finds the example components next to the sources and applies them to a cluster through the normal command line.
+/// </summary>
 internal sealed class DevExamples(IReadOnlyList<DevExample> all)
 {
     private const string Folder = "examples";
 
-    /// <summary>The exit code of an apply that found the component.</summary>
+    /// <summary>Exit code of 'component apply' when the component already exists.</summary>
     private const int Conflict = 5;
 
     public static DevExamples None { get; } = new([]);
 
     public IReadOnlyList<DevExample> All { get; } = all;
 
-    /// <summary>From the folder of this program upwards, or nothing where there are none.</summary>
+    /// <summary>Searches upwards from this program's folder. Returns an empty set if no examples are found.</summary>
     public static DevExamples Find()
     {
         for (var at = new DirectoryInfo(AppContext.BaseDirectory); at is not null; at = at.Parent)
@@ -34,12 +36,12 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
         return None;
     }
 
-    /// <summary>Those that can run here are applied; the others are told.</summary>
+    /// <summary>Applies the examples that can run on this machine and reports the others.</summary>
     public async Task ApplyAsync(DevNode node, Action<string> say, CancellationToken stop)
     {
         foreach (var example in All.Where(e => e.Missing.Length > 0))
         {
-            say($"{example.Name} is left out: {example.Missing}");
+            say($"{example.Name} is skipped: {example.Missing}");
         }
 
         foreach (var example in All.Where(e => e.Missing.Length == 0))
@@ -68,7 +70,7 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
 
     private static string[] PathFolders => [.. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':'), "/usr/sbin", "/sbin"];
 
-    /// <summary>One that is there already stays as somebody has made it.</summary>
+    /// <summary>A component that already exists is left unchanged.</summary>
     private static async Task<string> ApplyAsync(DevNode node, DevExample example, CancellationToken stop)
     {
         string[] apply = [.. DevNode.OwnProgram, "component", "apply", example.File, "--if-version", "0", "--yes", "--detach", "--socket", node.Socket];
@@ -79,7 +81,7 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
         return process.ExitCode switch
         {
             0 => $"{example.Name} is applied",
-            Conflict => $"{example.Name} is there already and stays as it is",
+            Conflict => $"{example.Name} already exists and is left unchanged",
             _ => $"{example.Name} could not be applied: {error.Trim()}",
         };
     }

@@ -2,18 +2,20 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Dev;
 
-/// <summary>The folder of a development cluster. Components with a user of their own must be able to reach their homes in it, which only root can give them.</summary>
+/// <summary>
+/// The data folder of a development cluster. Components that run as their own user, which requires root, must be able to reach
+/// their homes in it.
+/// </summary>
 internal static class DevFolder
 {
     private const string Name = "pryvd-dev";
     private const UnixFileMode Owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
     private const UnixFileMode Passing = UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
-    /// <summary>Where the data lies unless somebody says otherwise. Root's own home is closed to other users.</summary>
-    /// <param name="state">XDG_STATE_HOME; null for none.</param>
-    /// <param name="home">Of whoever starts the cluster.</param>
-    /// <param name="isRoot">Whether that is root.</param>
-    /// <exception cref="DevException">There is no such home.</exception>
+    /// <summary>Returns the default data folder. Root gets one outside its home, which other users cannot enter.</summary>
+    /// <param name="state">XDG_STATE_HOME, or null if it is not set.</param>
+    /// <param name="home">The home folder of the current user.</param>
+    /// <exception cref="DevException">The home folder does not exist.</exception>
     public static string Default(string? state, string home, bool isRoot)
     {
         if (!string.IsNullOrEmpty(state))
@@ -21,14 +23,22 @@ internal static class DevFolder
             return Path.Combine(state, Name);
         }
 
-        // Data from before stays in use where it is.
+        // If data already exists in the home folder, keep using it.
         var inHome = Path.Combine(home, ".local", "state", Name);
-        return isRoot && !Directory.Exists(inHome) ? $"/var/lib/{Name}"
-            : Directory.Exists(home) ? inHome
-            : throw new DevException($"There is no place for its data: your home folder, '{home}', does not exist. Name one: pryvd dev --data-dir PATH");
+        if (isRoot && !Directory.Exists(inHome))
+        {
+            return $"/var/lib/{Name}";
+        }
+
+        if (!Directory.Exists(home))
+        {
+            throw new DevException($"There is no default data folder: your home folder, '{home}', does not exist. Specify one: pryvd dev --data-dir PATH");
+        }
+
+        return inHome;
     }
 
-    /// <summary>One that is there keeps its mode.</summary>
+    /// <summary>An existing folder keeps its permissions.</summary>
     public static void Make(string folder, bool isRoot)
     {
         if (!Directory.Exists(folder))
@@ -38,16 +48,19 @@ internal static class DevFolder
         }
     }
 
-    /// <summary>Makes the folder this process's own until it ends, however it ends: two would take the instances from each other, and a reset the data.</summary>
-    /// <exception cref="DevException">Another process has it.</exception>
+    /// <summary>
+    /// Locks the folder until this process exits. Two processes would take over each other's instances, and a reset would delete
+    /// data that is in use.
+    /// </summary>
+    /// <exception cref="DevException">Another process holds the lock.</exception>
     public static LockFile Take(string folder)
     {
         Make(folder, Environment.IsPrivilegedProcess);
         return LockFile.TryTake(Path.Combine(folder, "dev.lock"), out var holder)
-            ?? throw new DevException($"Another 'pryvd dev' runs with the data in {folder}, as process {holder}.");
+            ?? throw new DevException($"Another 'pryvd dev' is running with the data in {folder}, as process {holder}.");
     }
 
-    /// <summary>The first folder on the way that keeps other users out; null for none.</summary>
+    /// <summary>Returns the topmost folder on the path that other users cannot enter, or null if there is none.</summary>
     public static string? Closed(string folder)
     {
         var closed = Path.GetDirectoryName(folder) is { } parent ? Closed(parent) : null;

@@ -9,15 +9,16 @@ using Pryvd.Rpc;
 namespace Pryvd.Dev;
 
 /// <summary>
-/// One daemon of a development cluster: a process of this program, in a session of its own, so that Ctrl-C reaches only us. It
-/// holds the end of a pipe of ours: when we close it, or are gone however suddenly, the daemon is asked to stop.
+/// One daemon of a development cluster. It runs in its own session, so that Ctrl-C reaches only this process. A watcher shell
+/// reads a pipe from this process and stops the daemon when the pipe closes, even if this process is killed.
 /// </summary>
 internal sealed class DevNode : IDisposable
 {
     private const int PeerPort = 7411;
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(15);
 
-    // The second line of /proc's status names the parent: a watcher whose daemon has ended must not signal who has its number now.
+    // The watcher checks its parent pid in /proc/self/status, so that it never signals a process that reused the pid of an exited
+    // daemon.
     private const string Watch = """
         log=$1 data=$2 program=$3 assembly=$4; shift 4; exec 3<&0
         (
@@ -34,7 +35,10 @@ internal sealed class DevNode : IDisposable
     private readonly string _folder;
     private readonly GrpcChannel _channel;
 
-    /// <summary>Those that have ended. The shell beside each would end what runs here if its pipe were closed before the cluster stops.</summary>
+    /// <summary>
+    /// Daemon processes that have exited. Their pipes stay open until the cluster stops, because otherwise their watcher shells
+    /// would stop this node's instances.
+    /// </summary>
     private readonly List<Process> _former = [];
     private Process _process;
 
@@ -53,7 +57,7 @@ internal sealed class DevNode : IDisposable
 
     public string Address => AddressOf(Number);
 
-    /// <summary>For browsers.</summary>
+    /// <summary>URL of the dashboard.</summary>
     public string Dashboard => $"http://{HttpOf(Number)}/";
 
     public string Socket { get; }
@@ -70,12 +74,12 @@ internal sealed class DevNode : IDisposable
 
     public Components.ComponentsClient Components => new(_channel);
 
-    /// <summary>Whether its sockets can be in the folder, of which the guard's has the longest path.</summary>
+    /// <summary>Whether the socket paths in this folder fit the length limit. The guard's path is the longest.</summary>
     public static bool Fits(string folder) => GuardSocket.Fits(GuardFolder.In(DataOf(folder, 1)).DefaultSocket);
 
     public static DevNode Start(int number, string folder) => new(number, folder);
 
-    /// <summary>Starts the daemon again after it has ended.</summary>
+    /// <summary>Starts the daemon again after it has exited.</summary>
     public void StartAgain()
     {
         _former.Add(_process);
@@ -91,7 +95,7 @@ internal sealed class DevNode : IDisposable
         ];
         var log = Path.Combine(folder, $"n{number}.log");
 
-        // Others may pass through the folder, and this is not for them.
+        // Create the log with owner-only permissions, because other users may enter the folder.
         File.Open(log, new FileStreamOptions { Mode = FileMode.OpenOrCreate, Access = FileAccess.Write, Share = FileShare.ReadWrite, UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite }).Dispose();
         string[] shell = ["sh", "-c", Watch, "sh", log, DataOf(folder, number), OwnProgram[0], OwnProgram.ElementAtOrDefault(1) ?? ""];
         var start = new ProcessStartInfo("setsid", [.. shell, .. OwnProgram, .. run]) { RedirectStandardInput = true };
@@ -128,7 +132,9 @@ internal sealed class DevNode : IDisposable
         }
     }
 
-    /// <summary>The instances of all components as this node knows them; none while it does not answer.</summary>
+    /// <summary>
+    /// Returns the instances of all components as this node knows them, or an empty list if it does not respond.
+    /// </summary>
     public async Task<IReadOnlyList<Instance>> InstancesAsync()
     {
         try
@@ -150,7 +156,7 @@ internal sealed class DevNode : IDisposable
         _process.Dispose();
     }
 
-    /// <summary>How this very program is started: its own executable, or the assembly by dotnet.</summary>
+    /// <summary>The command that starts this program: its own executable, or dotnet with the assembly.</summary>
     public static string[] OwnProgram
     {
         get
@@ -160,7 +166,7 @@ internal sealed class DevNode : IDisposable
         }
     }
 
-    /// <summary>The command line that starts this program, for lines to paste.</summary>
+    /// <summary>The command line that starts this program, for use in printed hints.</summary>
     public static string ProgramLine => string.Join(' ', OwnProgram);
 
     private static string DataOf(string folder, int number) => Path.Combine(folder, $"n{number}");

@@ -4,7 +4,7 @@ using Spectre.Console;
 
 namespace Pryvd.Dev;
 
-/// <summary>The cluster as it is, once a moment: a live table on a terminal, a line for each change elsewhere.</summary>
+/// <summary>Shows the state of the cluster: as a live table on a terminal, otherwise as one line per change.</summary>
 internal sealed class DevScreen(DevCluster cluster, TextWriter output)
 {
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(250);
@@ -42,7 +42,7 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
     private async Task<(DevNode Node, StatusReply? Status)[]> ReadAsync() =>
         await Task.WhenAll(cluster.Nodes.Select(async n => (n, await n.StatusAsync().ConfigureAwait(false)))).ConfigureAwait(false);
 
-    /// <summary>From the first node that knows any.</summary>
+    /// <summary>Returns the instances from the first node that reports any.</summary>
     private async Task<IReadOnlyList<Instance>> InstancesAsync()
     {
         foreach (var node in cluster.Nodes)
@@ -82,7 +82,7 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
                 : [node.Name, node.Address, status.Role, status.Leader == node.Name ? "[green]leads[/]" : Markup.Escape(status.Leader), $"{status.Term}", $"{status.CommitIndex}", $"{status.AppliedIndex}"]);
         }
 
-        return table.Caption("A daemon that ends starts again after 10 s; Ctrl-C stops the cluster, its data stays");
+        return table.Caption("A daemon that exits is restarted after 10 s; Ctrl-C stops the cluster and keeps its data");
     }
 
     private static async Task PauseAsync(CancellationToken stop)

@@ -3,23 +3,28 @@ using Pryvd.Model;
 
 namespace Pryvd.Discovery;
 
-/// <summary>What is known from a source after it was asked again. A machine is forgotten only a while after the source ceased to list it.</summary>
+/// <summary>
+/// Merges a new listing into what is known from a discovery source. A machine is dropped only some time after the source stops
+/// listing it.
+/// </summary>
 public static class Inventory
 {
-    /// <summary>A machine that is missing and is no node is forgotten after this.</summary>
+    /// <summary>How long a missing machine that is not a node is retained.</summary>
     private const long KeptMs = 7L * 86_400_000;
 
-    /// <summary>All that a source may hold in the cluster's state; what has been missing longest goes first.</summary>
+    /// <summary>
+    /// Maximum size of one source in the cluster's state. The machines that have been missing longest are dropped first.
+    /// </summary>
     private const int MaxCharacters = MachineList.MaxBytes;
 
-    /// <param name="known">What was known before.</param>
-    /// <param name="listing">What the source said.</param>
-    /// <param name="isNode">Whether a node has the name.</param>
-    /// <param name="nowMs">The cluster's time.</param>
+    /// <param name="known">The previous state of the source.</param>
+    /// <param name="listing">The source's latest response.</param>
+    /// <param name="isNode">Whether a node with the given name exists.</param>
+    /// <param name="nowMs">The cluster time.</param>
     public static MachineSource After(MachineSource known, Listing listing, Func<string, bool> isNode, long nowMs)
     {
         var isEmptied = listing is { Problem: "", Machines.Count: 0 } && known.Machines.Values.Any(machine => !machine.IsMissing);
-        var problem = isEmptied ? "its list is empty, which is not believed; delete its variable if that is right" : listing.Problem;
+        var problem = isEmptied ? "its list is empty, which is treated as an error; delete its variable if the list should be empty" : listing.Problem;
         var listed = listing.Machines.ToDictionary(machine => machine.Name, StringComparer.Ordinal);
         var others = known.Machines.Values.Where(machine => !listed.ContainsKey(machine.Name))
             .Select(machine => problem.Length > 0 || machine.IsMissing ? machine : machine with { MissingMs = nowMs })

@@ -5,17 +5,18 @@ using Pryvd.Specs.Yaml;
 namespace Pryvd.Discovery;
 
 /// <summary>
-/// Reads a list of machines as people and programs write it: a line <c>NAME [ADDRESS] [KEY=VALUE...]</c> for each, <c>#</c> begins a comment; or a
-/// JSON list of objects with <c>name</c>, <c>address</c> and <c>tags</c>. What cannot be read is left out, and the first of it is named.
+/// Parses a list of machines. The text format has one line <c>NAME [ADDRESS] [KEY=VALUE...]</c> per machine, and <c>#</c> starts
+/// a comment. The JSON format is a list of objects with <c>name</c>, <c>address</c> and <c>tags</c>. Invalid entries are skipped,
+/// and the first one is reported.
 /// </summary>
 public static class MachineList
 {
-    /// <summary>Of a longer list the begin is taken.</summary>
+    /// <summary>Longer lists are truncated.</summary>
     public const int MaxBytes = 1 << 20;
 
     private static readonly char[] Blanks = [' ', '\t', '\r'];
 
-    /// <param name="bytes">The list; when there are more than <see cref="MaxBytes"/>, what is behind them is not read.</param>
+    /// <param name="bytes">The list. Bytes beyond <see cref="MaxBytes"/> are ignored.</param>
     public static Listing Read(ReadOnlySpan<byte> bytes)
     {
         var isCut = bytes.Length > MaxBytes;
@@ -26,12 +27,15 @@ public static class MachineList
             return Listing.Failed($"the list {problem}");
         }
 
-        return text.AsSpan().TrimStart() is ['[' or '{', ..]
-            ? isCut ? Listing.Failed($"the list has more than {MaxBytes} bytes, the most that is read of JSON") : ReadJson(text)
-            : Of(ReadLines(text), isCut);
+        if (text.AsSpan().TrimStart() is not ['[' or '{', ..])
+        {
+            return Of(ReadLines(text), isCut);
+        }
+
+        return isCut ? Listing.Failed($"the list has more than {MaxBytes} bytes, which is the limit for JSON") : ReadJson(text);
     }
 
-    /// <summary>Leaves out what is wrong or there twice, and what is above the bound.</summary>
+    /// <summary>Skips invalid entries, duplicates, and entries beyond the limit.</summary>
     public static Listing Of(IEnumerable<(Machine? Machine, string Problem)> found, bool isCut = false)
     {
         var machines = new Dictionary<string, Machine>(StringComparer.Ordinal);
@@ -44,13 +48,13 @@ public static class MachineList
                 break;
             }
 
-            // A machine joins under its host name in lower case, however a list writes that.
+            // A machine joins under its lowercase host name, regardless of how the list spells it.
             var machine = listed is null ? null : listed with { Name = listed.Name.ToLowerInvariant() };
-            var wrong = machine is null ? fault : machine.Problem() ?? (machines.TryAdd(machine.Name, machine) ? "" : $"machine {machine.Name} is listed twice, and the first counts");
+            var wrong = machine is null ? fault : machine.Problem() ?? (machines.TryAdd(machine.Name, machine) ? "" : $"machine {machine.Name} is listed twice; the first entry is used");
             problem = problem.Length > 0 ? problem : wrong;
         }
 
-        return new Listing([.. machines.Values], isCut ? $"the list is too long: its first {machines.Count} machines are taken, of at most {MachineSource.MaxMachines} in {MaxBytes >> 20} MiB; split it over several sources" : problem);
+        return new Listing([.. machines.Values], isCut ? $"the list is too long: only its first {machines.Count} machines are used (limits: {MachineSource.MaxMachines} machines, {MaxBytes >> 20} MiB); split it over several sources" : problem);
     }
 
     private static IEnumerable<(Machine? Machine, string Problem)> ReadLines(string text)
@@ -96,8 +100,8 @@ public static class MachineList
         }
         catch (InvalidOperationException)
         {
-            // Half of a surrogate pair, which JSON can write and no text can hold.
-            return Listing.Failed("the list has a text that is not valid Unicode");
+            // An unpaired surrogate, which JSON can encode but which is not valid Unicode.
+            return Listing.Failed("the list has a string that is not valid Unicode");
         }
     }
 
@@ -110,13 +114,15 @@ public static class MachineList
 
         if (item.ValueKind != JsonValueKind.Object || !TryText(item, "name", out var name) || name.Length == 0 || !TryText(item, "address", out var address) || !TryTags(item, out var tags))
         {
-            return (null, $"entry {position + 1} is no machine; it needs a 'name', and may have an 'address' and 'tags' with texts as values");
+            return (null, $"entry {position + 1} is not a valid machine; it needs a 'name', and may have an 'address' and 'tags' with string values");
         }
 
         return (new Machine(name, address, tags), "");
     }
 
-    /// <summary>Empty where it is missing or null; false for another kind of value.</summary>
+    /// <summary>
+    /// A missing or null property yields an empty string. Returns false for any other value that is not a string.
+    /// </summary>
     private static bool TryText(JsonElement item, string name, out string text)
     {
         text = "";

@@ -6,15 +6,17 @@ using Pryvd.Model;
 
 namespace Pryvd.Discovery;
 
-/// <summary>Asks sources of machines. Each answer is bounded in time and size, and a failure is a <see cref="Listing"/> that says why.</summary>
+/// <summary>
+/// Queries discovery sources. Each response is limited in time and size. A failure is returned as a <see cref="Listing"/> with an
+/// error.
+/// </summary>
 public sealed class Sources(RunCommand run) : IDisposable
 {
     private readonly HttpClient _http = new(new SocketsHttpHandler { PooledConnectionIdleTimeout = TimeSpan.FromSeconds(5), UseCookies = false }) { Timeout = Timeout.InfiniteTimeSpan };
 
-    /// <summary>A file system that hangs holds a thread. It gets no second one for the same file.</summary>
+    /// <summary>Reads in progress. A hung file system blocks a thread, so only one read per file runs at a time.</summary>
     private readonly ConcurrentDictionary<string, Task<Listing>> _files = new(StringComparer.Ordinal);
 
-    /// <summary>For one answer.</summary>
     public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(10);
 
     public void Dispose() => _http.Dispose();
@@ -81,12 +83,12 @@ public sealed class Sources(RunCommand run) : IDisposable
         return problem is null ? MachineList.Read(Encoding.UTF8.GetBytes(output)) : Listing.Failed($"{command[0]} {problem}");
     }
 
-    /// <summary>A machine is called as the first part of its host name, as its daemon calls it by default.</summary>
+    /// <summary>A machine is named after the first label of its host name, which is also its daemon's default name.</summary>
     private async Task<Listing> ReadDnsAsync(SourceSetting source, CancellationToken cancel)
     {
         if (source.Server.Length > 0 && !IPEndPoint.TryParse(source.Server, out _))
         {
-            return Listing.Failed($"'{source.Server}' is no name server; give its IP, or IP:PORT");
+            return Listing.Failed($"'{source.Server}' is not a valid name server; give its IP, or IP:PORT");
         }
 
         try
@@ -96,12 +98,12 @@ public sealed class Sources(RunCommand run) : IDisposable
         }
         catch (DnsResponseException)
         {
-            // Its message has the number of the query, so it would be news each time.
+            // The exception message contains the query id, so every failure would look like a new error.
             return Listing.Failed("no name server gave an answer");
         }
         catch (ArgumentException)
         {
-            return Listing.Failed($"'{source.Place[0]}' cannot be a name in DNS");
+            return Listing.Failed($"'{source.Place[0]}' is not a valid DNS name");
         }
     }
 
@@ -113,9 +115,12 @@ public sealed class Sources(RunCommand run) : IDisposable
     private LookupClientOptions OptionsFor(string server)
     {
         const int usualPort = 53;
-        var options = server.Length == 0 ? new LookupClientOptions()
-            : IPEndPoint.Parse(server) is { Port: 0 } without ? new LookupClientOptions(new IPEndPoint(without.Address, usualPort))
-            : new LookupClientOptions(IPEndPoint.Parse(server));
+        var options = (server.Length == 0 ? null : IPEndPoint.Parse(server)) switch
+        {
+            null => new LookupClientOptions(),
+            { Port: 0 } withoutPort => new LookupClientOptions(new IPEndPoint(withoutPort.Address, usualPort)),
+            var endPoint => new LookupClientOptions(endPoint),
+        };
         (options.UseCache, options.Retries, options.Timeout) = (false, 2, Patience / 4);
         return options;
     }

@@ -4,8 +4,9 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Takes over what an earlier guard left. Leased runs are ended; the others go on and are watched again. A pid belongs to a run if its start time
-/// matches, or its mark if the guard died during the start.
+/// Adopts the runs that a previous guard left behind. Leased runs are killed; the others continue and are monitored again. A
+/// process belongs to a run if its start time matches or, if the guard died during the start, if it has the run's marker
+/// variable.
 /// </summary>
 internal sealed class Adoption(GuardFolder folder, Runs runs, GuardLog log)
 {
@@ -41,14 +42,14 @@ internal sealed class Adoption(GuardFolder folder, Runs runs, GuardLog log)
         FindProcess(key, record);
         if (record.Run is { Pid: 0, Container: "" } && !IsUnitThatStarts(record))
         {
-            log.Say($"{key} was not started: the guard before this one died first");
+            log.Say($"{key} was not started: the previous guard died first");
             file.Delete();
             return;
         }
 
         if (!IsOfThisBoot(record) && record.Run.End is { } end)
         {
-            // Its times come from a clock that has restarted since. Read as present ones, they would lie in the future.
+            // The timestamps come from the clock of a previous boot. Unadjusted, they would appear to be in the future.
             record.Run.StartedBootMs -= end.EndedBootMs;
             end.EndedBootMs = 0;
         }
@@ -62,7 +63,7 @@ internal sealed class Adoption(GuardFolder folder, Runs runs, GuardLog log)
         {
             run.Pipes = run.IsUnit || run.IsContainer ? null : OutputPipes.Reopen(folder.PipesOf(run.Key));
             runs.Adopt(run);
-            log.Say($"{run.Key} is found again as process {process.Pid}");
+            log.Say($"{run.Key} is adopted as process {process.Pid}");
             if (run.IsLeased)
             {
                 _ = Sys.Kill(-run.Group, PosixSignals.Kill);
@@ -101,10 +102,10 @@ internal sealed class Adoption(GuardFolder folder, Runs runs, GuardLog log)
         runs.End(run, RunEnds.Lost(BootClock.NowMs()));
     }
 
-    // It is unknown whether the run was leased, so nothing of it may go on.
+    // It is unknown whether the run was leased, so none of its processes may keep running.
     private void TakeOnDamaged(RunKey key, RunFile file)
     {
-        log.Say($"the record of {key} is damaged: what is left of it is killed");
+        log.Say($"the record of {key} is damaged: its remaining processes are killed");
         var record = new GuardRecord
         {
             BootId = ProcessTable.BootId,
@@ -115,7 +116,8 @@ internal sealed class Adoption(GuardFolder folder, Runs runs, GuardLog log)
         runs.End(run, RunEnds.Lost(BootClock.NowMs()));
     }
 
-    // The guard died between the start of the process and its record. The mark finds the leader of the session.
+    // Handles a guard that died after starting the process but before recording it. The session leader is found by its marker
+    // variable.
     private void FindProcess(RunKey key, GuardRecord record)
     {
         if (record.StartTicks != 0 || !IsOfThisBoot(record) || record.Run.End is not null || IsUnitThatStarts(record))
@@ -145,7 +147,7 @@ internal sealed class Adoption(GuardFolder folder, Runs runs, GuardLog log)
         return handle;
     }
 
-    /// <summary>systemd knows how far it is.</summary>
+    /// <summary>Whether the run is a systemd unit that is still starting. Only systemd knows its progress.</summary>
     private static bool IsUnitThatStarts(GuardRecord record) => record is { KillMode.Length: > 0, Run: { Pid: 0, End: null } } && IsOfThisBoot(record);
 
     private static bool IsOfThisBoot(GuardRecord record) => record.BootId == ProcessTable.BootId;

@@ -4,15 +4,14 @@ using Pryvd.Hosting;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// An open file of a caller, by its path in /proc. A guard that is late may find another file under that number, or another process. So the caller says which file
-/// it means, and any other one is left alone.
+/// Opens a caller's file descriptor through its path in /proc. By the time the guard opens it, the descriptor or the pid may have
+/// been reused. The caller therefore also sends the inode, and any other file is ignored.
 /// </summary>
 internal static class CallerFile
 {
-    /// <summary>Only a look, without any effect on what is there.</summary>
-    /// <param name="path">As the caller gave it.</param>
-    /// <param name="inode">Of the file that is meant.</param>
-    /// <returns>Null when it is gone.</returns>
+    /// <summary>Opens the path with O_PATH, which has no side effects on the file.</summary>
+    /// <param name="inode">Inode of the expected file.</param>
+    /// <returns>Null if the path no longer refers to that file.</returns>
     public static SafeFileHandle? Find(string path, ulong inode)
     {
         var found = Libc.Open(path, Libc.OnlyLook | Libc.CloseOnExec);
@@ -25,10 +24,10 @@ internal static class CallerFile
         return null;
     }
 
-    /// <summary>By which it can be opened while it is held.</summary>
+    /// <summary>Returns a path through which the file can be opened while the handle is open.</summary>
     public static string PathOf(SafeFileHandle found) => $"/proc/self/fd/{found.DangerousGetHandle()}";
 
-    /// <summary>What the caller says of a path of its own; 0 for one that names a file for everybody.</summary>
+    /// <summary>Returns the inode that a caller sends for one of its own descriptor paths, or 0 for an ordinary path.</summary>
     public static ulong InodeOf(string path)
     {
         if (!path.StartsWith($"/proc/{Environment.ProcessId}/fd/", StringComparison.Ordinal))

@@ -5,10 +5,10 @@ using Pryvd.Guard.Serving;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Runs short commands for daemons. They run here because the daemon's unit restricts its rights, and its commands would inherit that. Only the
-/// guard's main thread uses this.
+/// Runs short commands for daemons. They run here because the daemon's unit restricts its privileges, and its commands would
+/// inherit that. Used only by the guard's main thread.
 /// </summary>
-/// <param name="mark">Of this guard.</param>
+/// <param name="mark">Identifies this guard.</param>
 internal sealed class CommandRuns(string mark)
 {
     private const int Most = 1_000;
@@ -33,11 +33,13 @@ internal sealed class CommandRuns(string mark)
 
         var line = $"{MarkedCommands.Variable}={mark}.{++_begun}";
         var pid = Spawner.Spawn(order, order.Environment.Append(line));
-        var process = ProcessHandle.Open(pid) ?? throw new GuardException($"Process {pid} is gone before it could be watched.");
+        var process = ProcessHandle.Open(pid) ?? throw new GuardException($"Process {pid} exited before it could be monitored.");
         _runs.Add(new CommandRun(caller, id, process, line, BootClock.NowMs() + Math.Max(0, order.TimeoutMs)));
     }
 
-    /// <summary>Handles the end of a command's process: kills its group, so that checks do not leave processes behind.</summary>
+    /// <summary>
+    /// Handles the exit of a command's process. Kills its process group, so that checks do not leave processes behind.
+    /// </summary>
     public GuardReply Ended(CommandRun run)
     {
         var exit = run.Process.PeekEnd();
@@ -57,7 +59,7 @@ internal sealed class CommandRuns(string mark)
 
     public void Cancel(GuardCaller caller, ulong id) => Kill(_runs.Where(run => run.Caller == caller && run.Id == id));
 
-    /// <summary>For those that have something to save or to end before.</summary>
+    /// <summary>Sends a signal instead of killing, for commands that need to clean up first.</summary>
     public void Signal(GuardCaller caller, ulong id, int signal)
     {
         foreach (var run in _runs.Where(run => run.Caller == caller && run.Id == id))
@@ -67,7 +69,7 @@ internal sealed class CommandRuns(string mark)
         }
     }
 
-    /// <summary>Kills the commands of a caller that is gone, or all.</summary>
+    /// <summary>Kills the commands of a disconnected caller, or all commands if the caller is null.</summary>
     public void CancelAll(GuardCaller? caller = null) => Kill(_runs.Where(run => caller is null || run.Caller == caller));
 
     public void KillLate()
@@ -82,7 +84,7 @@ internal sealed class CommandRuns(string mark)
     /// <summary>Kills the commands that an earlier guard had started, because nothing limits their time any more.</summary>
     public void KillFormer() => MarkedCommands.Kill(line => line.StartsWith($"{MarkedCommands.Variable}={mark}.", StringComparison.Ordinal));
 
-    // One look at all processes covers all commands, including processes that left their group.
+    // A single scan of the process table covers all commands, including processes that left their group.
     private void Kill(IEnumerable<CommandRun> some)
     {
         var runs = some.Where(run => !run.IsKilled).ToList();
@@ -100,10 +102,10 @@ internal sealed class CommandRuns(string mark)
     }
 }
 
-/// <summary>A short command that runs.</summary>
-/// <param name="caller">The connection that asked for it. The command ends with it.</param>
-/// <param name="id">Of the request.</param>
-/// <param name="mark">The environment variable that marks everything that it started.</param>
+/// <summary>A running short command.</summary>
+/// <param name="caller">The connection that requested it. The command is killed when the connection closes.</param>
+/// <param name="id">The request id.</param>
+/// <param name="mark">The environment variable that marks every process that the command starts.</param>
 internal sealed class CommandRun(GuardCaller caller, ulong id, ProcessHandle process, string mark, long endBootMs)
 {
     public GuardCaller Caller => caller;
@@ -114,7 +116,7 @@ internal sealed class CommandRun(GuardCaller caller, ulong id, ProcessHandle pro
 
     public string Mark => mark;
 
-    /// <summary>When it is killed.</summary>
+    /// <summary>Deadline at which the command is killed.</summary>
     public long EndBootMs => endBootMs;
 
     public bool IsKilled { get; set; }

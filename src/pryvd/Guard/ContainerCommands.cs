@@ -5,22 +5,25 @@ using Pryvd.Guard.Serving;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Runs short commands in containers for daemons. Each has a thread of its own, because a container engine may be slow or hang, and nothing else in the guard may wait for it.
-/// Only the guard's main thread uses this.
+/// Runs short commands in containers for daemons. Each command has its own thread, because a container engine may be slow or hang
+/// and must not block the guard. Used only by the guard's main thread.
 /// </summary>
-/// <param name="mark">Of this guard.</param>
-/// <param name="inbox">Of the main thread.</param>
+/// <param name="mark">Identifies this guard.</param>
+/// <param name="inbox">The main thread's inbox.</param>
 internal sealed class ContainerCommands(string mark, Inbox inbox)
 {
     private const int Most = 200;
 
-    /// <summary>A hook that ends what another began is tried even if that one was not answered. Checks that come again and again are not.</summary>
+    /// <summary>
+    /// Maximum number of unanswered commands per container. It lets a hook undo an earlier hook that got no answer, but stops
+    /// repeated checks from piling up.
+    /// </summary>
     internal const int MostDoubtful = 3;
     private const int StackBytes = 256 << 10;
 
     private readonly List<(GuardCaller Caller, ulong Id, ContainerCommand Command)> _running = [];
 
-    // Answered, and their engine may have them still before it.
+    // Commands whose caller has been answered, but which the engine may still have queued.
     private readonly List<ContainerCommand> _doubtful = [];
     private long _begun;
 
@@ -32,7 +35,7 @@ internal sealed class ContainerCommands(string mark, Inbox inbox)
     {
         if (_doubtful.Count(former => former.Place == container.Name) >= MostDoubtful)
         {
-            throw new EngineSilenceException($"The container engine at {container.Engine.Path} has not answered the commands before this one. Look at its service: systemctl status docker podman.");
+            throw new EngineSilenceException($"The container engine at {container.Engine.Path} has not answered earlier commands. Check its service: systemctl status docker podman.");
         }
 
         if (_running.Count >= Most)
@@ -55,12 +58,12 @@ internal sealed class ContainerCommands(string mark, Inbox inbox)
         }
     }
 
-    /// <summary>Its terminal has another size. The engine may be slow, and nobody waits for it.</summary>
+    /// <summary>Resizes the command's terminal without waiting for the engine, which may be slow.</summary>
     public void Resize(GuardCaller caller, ulong id, GuardSize size) => Find(caller, id)?.Resize(size);
 
     private ContainerCommand? Find(GuardCaller caller, ulong id) => _running.Find(running => running.Caller == caller && running.Id == id).Command;
 
-    /// <summary>Ends the commands of a caller that is gone, or all.</summary>
+    /// <summary>Kills the commands of a disconnected caller, or all commands if the caller is null.</summary>
     public void CancelAll(GuardCaller? caller = null) => Cancel(running => caller is null || running.Caller == caller);
 
     private void Cancel(Func<(GuardCaller Caller, ulong Id, ContainerCommand Command), bool> isMeant)

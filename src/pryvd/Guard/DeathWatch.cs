@@ -4,8 +4,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Kills the leased groups when the guard dies, however it dies. Each line that its shell gets replaces the list of groups. PR_SET_PDEATHSIG would reach only the program
-/// itself, not what it started.
+/// Kills the leased process groups when the guard dies for any reason. A helper shell does this; each line that it reads replaces
+/// its list of groups. PR_SET_PDEATHSIG would reach only the direct child, not its descendants.
 /// </summary>
 internal sealed class DeathWatch : IDisposable
 {
@@ -14,11 +14,11 @@ internal sealed class DeathWatch : IDisposable
     private readonly SortedSet<int> _groups = [];
     private LastWill? _shell;
 
-    /// <summary>The shell; null while there is nothing to watch. If it ends, somebody killed it.</summary>
+    /// <summary>The helper shell, or null while there is nothing to watch. It exits early only if it is killed.</summary>
     public ProcessHandle? Process => _shell?.Process;
 
-    /// <summary>Starts the shell where there is none yet.</summary>
-    /// <exception cref="GuardException">It cannot be started.</exception>
+    /// <summary>Starts the shell if it is not running.</summary>
+    /// <exception cref="GuardException">The shell cannot be started.</exception>
     public void Ready() => _shell ??= Start();
 
     public void Add(int group)
@@ -36,7 +36,7 @@ internal sealed class DeathWatch : IDisposable
         }
     }
 
-    /// <summary>Replaces a shell that somebody killed.</summary>
+    /// <summary>Replaces a shell that was killed.</summary>
     public void Restart()
     {
         Process?.Reap();
@@ -45,7 +45,7 @@ internal sealed class DeathWatch : IDisposable
         Tell();
     }
 
-    /// <summary>The shell kills the groups that are left. A guard that was asked to stop has stopped them before.</summary>
+    /// <summary>Makes the shell kill the remaining groups. In an orderly shutdown the guard has already stopped them.</summary>
     public void Dispose()
     {
         _shell?.Dispose();
@@ -60,7 +60,7 @@ internal sealed class DeathWatch : IDisposable
         }
         catch (GuardException failure)
         {
-            throw new GuardException($"{failure.Message} It ends leased instances when the guard dies, so none is started without it.", failure);
+            throw new GuardException($"{failure.Message} This helper kills leased instances when the guard dies, so none is started without it.", failure);
         }
     }
 

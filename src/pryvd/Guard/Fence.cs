@@ -4,8 +4,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Kills process groups at their deadlines: the end of a lease or of a grace. It has a thread of its own, so no slow disk or program delays it. Its
-/// timer runs on CLOCK_BOOTTIME and fires at once if it expired during a suspend.
+/// Kills process groups when their lease or grace period expires. It has its own thread, so no slow disk or program can delay it.
+/// Its timer uses CLOCK_BOOTTIME and fires immediately if it expired during a suspend.
 /// </summary>
 internal sealed class Fence : IDisposable
 {
@@ -29,7 +29,7 @@ internal sealed class Fence : IDisposable
         _timer = Sys.Timer(BootClock.Number, TimerFlags);
         if (_timer < 0)
         {
-            throw new GuardException($"A timer could not be made: {Sys.LastError()}.");
+            throw new GuardException($"A timer could not be created: {Sys.LastError()}.");
         }
 
         _thread = new Thread(Run, maxStackSize: 128 << 10) { Name = ThreadName, IsBackground = true };
@@ -46,7 +46,7 @@ internal sealed class Fence : IDisposable
         }
     }
 
-    /// <summary>Sets the end of the lease.</summary>
+    /// <summary>Sets the time at which the lease expires.</summary>
     public void SetLease(RunKey run, long leaseEndBootMs)
     {
         lock (_turn)
@@ -72,7 +72,7 @@ internal sealed class Fence : IDisposable
         }
     }
 
-    /// <summary>Whether it has killed the run's group, at whichever deadline.</summary>
+    /// <summary>Whether the fence has killed the run's group, for either deadline.</summary>
     public bool HasKilled(RunKey run)
     {
         lock (_turn)
@@ -136,7 +136,8 @@ internal sealed class Fence : IDisposable
 
     private void Kill(RunKey run, Entry entry, long now)
     {
-        // A process that cannot be killed yet, for example one that waits for a hung disk, is tried again. The first cause counts.
+        // Retry later in case a process cannot be killed yet, for example because it waits for a hung disk. Only the first cause
+        // is recorded.
         _ = Sys.Kill(-entry.Group, PosixSignals.Kill);
         entry.RetryAt = now + RetryMs;
         if (entry.Killed == FenceCause.None)
@@ -167,7 +168,7 @@ internal sealed class Fence : IDisposable
         };
         if (Sys.SetTimer(_timer, AbsoluteTime, in spec, 0) != 0)
         {
-            Environment.FailFast($"The fence's timer cannot be set ({Marshal.GetLastPInvokeErrorMessage()}): leases could not be kept.");
+            Environment.FailFast($"The fence's timer cannot be set ({Marshal.GetLastPInvokeErrorMessage()}): leases cannot be enforced.");
         }
     }
 

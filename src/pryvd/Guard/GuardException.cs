@@ -1,6 +1,6 @@
 namespace Pryvd.Guard;
 
-/// <summary>The guard cannot do what was asked; the message says what, why and what to do.</summary>
+/// <summary>The guard cannot carry out a request. The message says what failed, why, and what to do.</summary>
 internal class GuardException(string message, Exception? inner = null) : Exception(message, inner);
 
 /// <summary>The instance cannot be held at this moment. The caller may retry.</summary>

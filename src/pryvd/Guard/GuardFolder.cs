@@ -15,7 +15,7 @@ internal sealed record GuardFolder(string Path)
 
     public string LogPath => System.IO.Path.Combine(Path, "guard.log");
 
-    /// <summary>Tells daemons where the socket is.</summary>
+    /// <summary>The file from which daemons read the path of the socket.</summary>
     public string AddressPath => System.IO.Path.Combine(Path, "address");
 
     public string DefaultSocket => System.IO.Path.Combine(Path, "socket");
@@ -48,12 +48,12 @@ internal sealed record GuardFolder(string Path)
 
     public string EnvironmentOf(RunKey run) => System.IO.Path.Combine(UnitsPath, run.FileName);
 
-    /// <summary>How far the output of a container was copied.</summary>
+    /// <summary>The position up to which a container's output has been copied.</summary>
     public LogPosition PositionOf(RunKey run) => new(System.IO.Path.Combine(ContainersPath, run.FileName), TimeProvider.System);
 
     public IEnumerable<string> EnvironmentFiles() => Directory.EnumerateFiles(UnitsPath);
 
-    /// <summary>The processes of an instance that stand still, one a line.</summary>
+    /// <summary>The file that lists the frozen processes of an instance, one per line.</summary>
     public string HeldFileOf(RunKey instance) => System.IO.Path.Combine(HeldPath, instance.FileName);
 
     public IEnumerable<string> HeldFiles() => Directory.EnumerateFiles(HeldPath);
@@ -73,10 +73,10 @@ internal sealed record GuardFolder(string Path)
 
     private string[] AddressLines() => File.Exists(AddressPath) ? File.ReadAllLines(AddressPath) : [];
 
-    /// <summary>The pid of the guard that has this folder, or had it last; empty when there was none.</summary>
+    /// <summary>The pid of the guard that holds or last held this folder's lock. Empty if there never was one.</summary>
     public string Holder()
     {
-        // Not with .NET's streams: they take a lock of their own, which would be refused here.
+        // A FileStream would try to take its own lock on the file, which fails while the guard holds it.
         var file = Sys.Open(LockPath, Sys.ReadOnly | Sys.CloseOnExec, 0);
         if (file < 0)
         {
@@ -89,7 +89,7 @@ internal sealed record GuardFolder(string Path)
         return Encoding.ASCII.GetString(pid, 0, (int)Math.Max(0, length)).Trim();
     }
 
-    /// <summary>A random word that tells the processes of this guard from those of another one on the machine.</summary>
+    /// <summary>A random id that distinguishes this guard's processes from those of other guards on the machine.</summary>
     public string Mark()
     {
         if (File.Exists(MarkPath) && File.ReadAllText(MarkPath).Trim() is { Length: > 0 } mark)

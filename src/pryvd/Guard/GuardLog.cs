@@ -5,8 +5,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// The guard's log, in a file of bounded size; when it is full, one older file is kept. A thread of its own writes it, because the fence logs too,
-/// and a hanging disk must not delay its next kill.
+/// The guard's log file, limited in size, with one rotated file kept. A dedicated thread writes it, because the fence also logs
+/// and a hung disk must not delay its next kill.
 /// </summary>
 internal sealed class GuardLog : IDisposable
 {
@@ -47,8 +47,8 @@ internal sealed class GuardLog : IDisposable
     }
 
     /// <summary>
-    /// Does something whose failure must not end the thread, because the guard is the parent of all instances. The failure is written here, and the
-    /// thread goes on after a moment, so that one that comes back at once does not fill the log.
+    /// Runs work whose failure must not end the thread, because the guard is the parent of all instances. A failure is logged and
+    /// followed by a short delay, so that a repeating failure does not flood the log.
     /// </summary>
     public void GoOnAfter(string what, Action work)
     {
@@ -58,12 +58,12 @@ internal sealed class GuardLog : IDisposable
         }
         catch (Exception failure)
         {
-            Say($"{what} failed, and the guard goes on: {failure}");
+            Say($"{what} failed; the guard continues: {failure}");
             _ = Sys.Poll([], 0, FailurePauseMs);
         }
     }
 
-    /// <summary>Returns when everything is written, or when the disk took too long.</summary>
+    /// <summary>Waits until all lines are written, or until the flush timeout.</summary>
     public void Dispose()
     {
         lock (_waiting)
@@ -83,7 +83,9 @@ internal sealed class GuardLog : IDisposable
         }
     }
 
-    /// <summary>Takes everything that waits to be written; empty at the end.</summary>
+    /// <summary>
+    /// Waits for queued lines and takes them all. Returns an empty string once the log is disposed and drained.
+    /// </summary>
     private string Take()
     {
         lock (_waiting)
@@ -93,7 +95,7 @@ internal sealed class GuardLog : IDisposable
                 Monitor.Wait(_waiting);
             }
 
-            var lines = string.Concat(_waiting) + (_missing > 0 ? $"{_missing} lines are missing here: the disk took none for too long\n" : "");
+            var lines = string.Concat(_waiting) + (_missing > 0 ? $"{_missing} lines are missing here: the disk was blocked for too long\n" : "");
             _waiting.Clear();
             _missing = 0;
             return lines;

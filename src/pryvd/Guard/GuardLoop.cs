@@ -5,11 +5,11 @@ using Pryvd.Guard.Serving;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// The guard's main thread. It waits for callers, for ends of processes and for its own end, and handles one after the other.
+/// The guard's main thread. It polls for callers, process exits and the stop signal, and handles them one at a time.
 /// </summary>
 internal sealed class GuardLoop(GuardSocket socket, GuardCallers callers, Runs runs, CommandRuns commands, DeathWatch deathWatch, WakeUp stop, GuardLog log)
 {
-    /// <summary>Time beyond the longest grace, for killing what did not stop.</summary>
+    /// <summary>Time allowed beyond the longest grace period for killing processes that did not stop.</summary>
     private static readonly TimeSpan StopMargin = TimeSpan.FromSeconds(10);
 
     private readonly List<Sys.PollItem> _items = [];
@@ -17,7 +17,7 @@ internal sealed class GuardLoop(GuardSocket socket, GuardCallers callers, Runs r
 
     private volatile bool _isStopping;
 
-    /// <summary>Stops the runs that end with the guard, then the loop. Callable from any thread.</summary>
+    /// <summary>Stops the runs that must not outlive the guard, then the loop. Callable from any thread.</summary>
     public void Stop()
     {
         _isStopping = true;
@@ -31,7 +31,7 @@ internal sealed class GuardLoop(GuardSocket socket, GuardCallers callers, Runs r
             Turn();
         }
 
-        // What starts just now is stopped with the others.
+        // Wait for leased units that are still starting, so that they are stopped with the others.
         for (var end = BootClock.NowMs() + (long)StopMargin.TotalMilliseconds; runs.BeginsLeased && BootClock.NowMs() < end;)
         {
             Turn();
@@ -48,26 +48,28 @@ internal sealed class GuardLoop(GuardSocket socket, GuardCallers callers, Runs r
             Readiness.Extend(log, TimeSpan.FromMilliseconds(ending.Max(run => run.Ending.GraceMs)) + StopMargin);
         }
 
-        // The ends of units are not awaited, since systemd's bus may be gone before the guard when the machine shuts down.
+        // Do not wait for systemd to report the exit of units, since its bus may already be gone during a shutdown.
         while (ending.Any(run => run is { IsAlive: true, Process: not null }))
         {
             Turn();
         }
     }
 
-    /// <summary>The runs that end with this guard: all when the machine shuts down, otherwise the leased ones.</summary>
+    /// <summary>
+    /// Returns the runs that stop with this guard: all of them if the machine is shutting down, otherwise the leased ones.
+    /// </summary>
     private List<Run> Ending()
     {
         var isMachineEnding = MachineState.IsEnding();
         if (isMachineEnding)
         {
-            log.Say("the machine shuts down: all runs are stopped");
+            log.Say("the machine is shutting down: stopping all runs");
         }
 
         return [.. runs.Alive.Where(run => run.Process is not null && (run.IsLeased || isMachineEnding))];
     }
 
-    // -1 means for ever, and is the largest number when unsigned.
+    // -1 means no timeout, and is the largest value when compared as unsigned.
     private int QuietMs => (int)Math.Min((uint)runs.QuietMs, (uint)commands.QuietMs);
 
     private void Turn()
@@ -84,13 +86,13 @@ internal sealed class GuardLoop(GuardSocket socket, GuardCallers callers, Runs r
             if (items[i].Seen != 0)
             {
                 var (action, seen) = (_actions[i], items[i].Seen);
-                log.GoOnAfter("a request or the end of a process", () => action(seen));
+                log.GoOnAfter("handling a request or a process exit", () => action(seen));
             }
         }
 
-        log.GoOnAfter("killing late commands", commands.KillLate);
-        log.GoOnAfter("seeing to what is left of runs", runs.SeeToStops);
-        log.GoOnAfter("killing what left its run", runs.KillStrays);
+        log.GoOnAfter("killing timed-out commands", commands.KillLate);
+        log.GoOnAfter("handling the remaining processes of runs", runs.SeeToStops);
+        log.GoOnAfter("killing stray processes", runs.KillStrays);
         log.GoOnAfter("recording runs", runs.SaveUnsaved);
     }
 
@@ -154,7 +156,7 @@ internal sealed class GuardLoop(GuardSocket socket, GuardCallers callers, Runs r
 
     private void RestartDeathWatch()
     {
-        log.Say("the shell that ends leased instances when the guard dies was killed; another one is started");
+        log.Say("the shell that kills leased instances when the guard dies was killed; starting a new one");
         deathWatch.Restart();
     }
 }

@@ -1,9 +1,9 @@
 namespace Pryvd.Guard;
 
-/// <summary>How a guard runs.</summary>
-/// <param name="DataDir">Of the daemon that it belongs to.</param>
-/// <param name="Socket">Null for the one in the data folder.</param>
-/// <param name="Detach">Run in a session of its own, and close the standard streams when ready.</param>
+/// <summary>Command-line options of the guard.</summary>
+/// <param name="DataDir">Data folder of the guard's daemon.</param>
+/// <param name="Socket">Socket path, or null for the default in the data folder.</param>
+/// <param name="Detach">Run in a new session, and close the standard streams when ready.</param>
 public sealed record GuardOptions(string DataDir, string? Socket, bool Detach)
 {
     public const string Verb = "guard";
@@ -13,8 +13,8 @@ public sealed record GuardOptions(string DataDir, string? Socket, bool Detach)
     public const string DefaultDataDir = "/var/lib/pryvd";
 
     /// <summary>
-    /// Reads the plain form of the arguments without the CLI's parser, which would take a third of the guard's memory. Null for everything else,
-    /// which the CLI handles.
+    /// Parses a plain guard command line without the CLI's parser, which would account for a third of the guard's memory. Returns
+    /// null for any other command line, which the CLI then handles.
     /// </summary>
     public static GuardOptions? Read(IReadOnlyList<string> arguments)
     {

@@ -47,7 +47,7 @@ public static class GuardProcess
         using var fence = new Fence((run, cause) => log.Say($"{run} is killed: {Reason(cause)}"));
         using var deathWatch = new DeathWatch();
         using var output = new OutputPump(TimeProvider.System, log);
-        log.GoOnAfter("letting go what an earlier guard held", () => Hold.LetFormerGo(folder.HeldFiles()));
+        log.GoOnAfter("thawing processes that a previous guard froze", () => Hold.LetFormerGo(folder.HeldFiles()));
         var runs = new Runs(folder, fence, deathWatch, output, log);
         new Adoption(folder, runs, log).Run();
         var commands = new CommandRuns(folder.Mark());
@@ -66,7 +66,7 @@ public static class GuardProcess
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => Stop(signal, loop));
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => Stop(signal, loop));
         using var hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal => signal.Cancel = true);
-        log.Say($"the guard runs: pid {Environment.ProcessId}, release {Release}, socket {path}");
+        log.Say($"the guard is running: pid {Environment.ProcessId}, release {Release}, socket {path}");
         Readiness.Tell(log);
         if (options.Detach)
         {
@@ -79,25 +79,28 @@ public static class GuardProcess
         }
         catch (Exception failure)
         {
-            log.Say($"the guard ends: {failure}");
+            log.Say($"the guard is exiting: {failure}");
             throw;
         }
         finally
         {
             CancelAll(commands, inside, holds, null);
 
-            // Normally none is left. Some are when the guard itself fails, for example because it cannot restart the death watch.
+            // Leased runs remain only if the guard itself failed, for example because it could not restart the death watch.
             runs.KillLeased();
         }
 
         log.Say("the guard stops");
     }
 
-    /// <summary>A thread that fails ends, and not the parent of all instances with it. Without its fence, though, a guard could not end leases.</summary>
+    /// <summary>
+    /// An unhandled exception ends only its thread, not the parent of all instances. The fence's thread is an exception, because
+    /// leases cannot be enforced without it.
+    /// </summary>
     private static bool Outlives(GuardLog log, Exception failure)
     {
         var isOutlived = Thread.CurrentThread.Name is { } name && name != Fence.ThreadName;
-        log.Say($"the thread '{Thread.CurrentThread.Name}' ended by a failure, {(isOutlived ? "and the guard goes on" : "and the guard ends")}: {failure}");
+        log.Say($"the thread '{Thread.CurrentThread.Name}' failed, {(isOutlived ? "and the guard continues" : "and the guard exits")}: {failure}");
         return isOutlived;
     }
 
@@ -108,7 +111,8 @@ public static class GuardProcess
         inside.CancelAll(caller);
     }
 
-    // A guard that ends closes its connections first, and the daemons then start the next guard at once.
+    // Retries briefly, because an exiting guard closes its connections before it releases the lock, and the daemon starts the
+    // next guard at once.
     private static LockFile Take(GuardFolder folder)
     {
         var deadline = BootClock.NowMs() + LockPatienceMs;
@@ -131,7 +135,7 @@ public static class GuardProcess
     /// <summary>The release of this program.</summary>
     public static string Release => typeof(GuardProcess).Assembly.GetName().Version?.ToString(3) ?? "";
 
-    private static string Reason(FenceCause cause) => cause == FenceCause.Lease ? "its lease ended" : "it did not stop within its grace";
+    private static string Reason(FenceCause cause) => cause == FenceCause.Lease ? "its lease expired" : "it did not stop within its grace period";
 
     private static void Stop(PosixSignalContext signal, GuardLoop loop)
     {

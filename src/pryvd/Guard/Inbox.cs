@@ -2,17 +2,17 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Guard;
 
-/// <summary>What other threads have for the guard's main thread.</summary>
+/// <summary>A queue of actions that other threads pass to the guard's main thread.</summary>
 internal sealed class Inbox : IDisposable
 {
     private readonly Lock _gate = new();
     private readonly Queue<Action> _orders = new();
     private readonly WakeUp _wake = new();
 
-    /// <summary>Readable when there is something.</summary>
+    /// <summary>Becomes readable when an action is queued.</summary>
     public int Descriptor => _wake.Descriptor;
 
-    /// <summary>Returns when the main thread has done it.</summary>
+    /// <summary>Runs the action on the main thread and waits for it to complete.</summary>
     public void Do(Action order)
     {
         using var done = new ManualResetEventSlim();
@@ -30,7 +30,7 @@ internal sealed class Inbox : IDisposable
         done.Wait();
     }
 
-    /// <summary>For those who cannot wait for the main thread.</summary>
+    /// <summary>Queues the action without waiting for it.</summary>
     public void Leave(Action order)
     {
         lock (_gate)
@@ -41,7 +41,7 @@ internal sealed class Inbox : IDisposable
         _wake.Ring();
     }
 
-    /// <summary>Does what has arrived, on the main thread.</summary>
+    /// <summary>Runs all queued actions. Must be called on the main thread.</summary>
     public void Empty()
     {
         _wake.Clear();

@@ -4,8 +4,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// What is done when the guard dies, however it dies. It is a shell of about 1 MB that reads from a pipe which only the guard has open, and goes on with its script when
-/// that closes.
+/// A script that runs when the guard dies for any reason. A shell of about 1 MB reads from a pipe that only the guard has open,
+/// and continues its script when the pipe closes.
 /// </summary>
 internal sealed class LastWill : IDisposable
 {
@@ -16,19 +16,19 @@ internal sealed class LastWill : IDisposable
 
     private LastWill(int pipe, ProcessHandle process) => (_pipe, Process) = (pipe, process);
 
-    /// <summary>The shell. If it ends, somebody killed it.</summary>
+    /// <summary>The shell process. It exits early only if it is killed.</summary>
     public ProcessHandle Process { get; }
 
-    /// <param name="script">Reads its standard input to the end first. The environment is empty.</param>
-    /// <param name="name">Of the process, for people who see it.</param>
-    /// <param name="arguments">Of the script, from $1 on.</param>
-    /// <exception cref="GuardException">It cannot be started.</exception>
+    /// <param name="script">Must first read its standard input to the end. The environment is empty.</param>
+    /// <param name="name">The process name that operators see.</param>
+    /// <param name="arguments">The script's arguments, starting at $1.</param>
+    /// <exception cref="GuardException">The shell cannot be started.</exception>
     public static LastWill Start(string script, string name, params IEnumerable<string> arguments)
     {
         var ends = new int[2];
         if (Sys.Pipe(ends, Sys.CloseOnExec) != 0)
         {
-            throw new GuardException($"A pipe could not be made: {Sys.LastError()}.");
+            throw new GuardException($"A pipe could not be created: {Sys.LastError()}.");
         }
 
         try
@@ -50,14 +50,14 @@ internal sealed class LastWill : IDisposable
         throw new GuardException($"{Shell} could not be started.");
     }
 
-    /// <summary>In one write, so that the shell never acts on half a line.</summary>
+    /// <summary>Uses a single write, so that the shell never acts on half a line.</summary>
     public void Write(string line)
     {
         var bytes = Encoding.ASCII.GetBytes(line + "\n");
         _ = Sys.Write(_pipe, bytes, bytes.Length);
     }
 
-    /// <summary>The same while the guard goes on. Returns when the shell has done it.</summary>
+    /// <summary>Runs the cleanup while the guard keeps running, and waits for the shell to finish.</summary>
     public void Finish()
     {
         _ = Sys.Close(_pipe);
@@ -66,7 +66,7 @@ internal sealed class LastWill : IDisposable
         Process.Dispose();
     }
 
-    /// <summary>Closes the pipe, and the shell does what it is there for.</summary>
+    /// <summary>Closes the pipe, which makes the shell run its cleanup.</summary>
     public void Dispose()
     {
         _ = Sys.Close(_pipe);

@@ -2,18 +2,21 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Guard;
 
-/// <summary>All processes of short commands. A mark in their environment tells them, wherever they go, also in containers.</summary>
+/// <summary>
+/// Finds the processes of short commands by a marker in their environment, even if they left their process group or run in a
+/// container.
+/// </summary>
 internal static class MarkedCommands
 {
     public const string Variable = "PRYVD_COMMAND";
 
     private const int MostSweeps = 10;
 
-    /// <param name="isOurs">Tells by the line of the environment.</param>
-    /// <returns>Whether there were any.</returns>
+    /// <param name="isOurs">Tests the marker, given as NAME=VALUE.</param>
+    /// <returns>Whether any process was found.</returns>
     public static bool Kill(Func<string, bool> isOurs)
     {
-        // A process that starts others meanwhile is found again.
+        // Repeat the scan, because a process may fork while it is being killed.
         var sweep = 0;
         for (; sweep < MostSweeps && ProcessTable.WithVariable(Variable, isOurs).ToList() is { Count: > 0 } found; sweep++)
         {
@@ -23,7 +26,7 @@ internal static class MarkedCommands
         return sweep > 0;
     }
 
-    /// <summary>One signal for each. A process that stands still gets it when it goes on, which it does now.</summary>
+    /// <summary>Sends the signal to each process once, followed by SIGCONT so that a stopped process receives it.</summary>
     public static void Tell(Func<string, bool> isOurs, int signal)
     {
         foreach (var (pid, _) in ProcessTable.WithVariable(Variable, isOurs))

@@ -3,8 +3,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// The two named pipes for the output of a run. The run itself holds them open for reading too. So they do not break when the guard dies (no
-/// SIGPIPE), and their content waits for the next guard.
+/// The two named pipes for the output of a run. The run also holds them open for reading, so they do not break when the guard
+/// dies (no SIGPIPE), and their content is kept for the next guard.
 /// </summary>
 internal sealed class OutputPipes : IDisposable
 {
@@ -19,12 +19,12 @@ internal sealed class OutputPipes : IDisposable
 
     public int Error { get; private set; } = -1;
 
-    /// <summary>The run's ends; -1 once the run has them.</summary>
+    /// <summary>The run's ends; -1 once they have been passed to the run.</summary>
     public int OutputEnd { get; private set; } = -1;
 
     public int ErrorEnd { get; private set; } = -1;
 
-    /// <param name="path">Without the endings .out and .err, which are added.</param>
+    /// <param name="path">Base path, to which .out and .err are appended.</param>
     /// <exception cref="GuardException">The disk is full, or too many files are open.</exception>
     public static OutputPipes Create(string path)
     {
@@ -50,12 +50,12 @@ internal sealed class OutputPipes : IDisposable
             ? new OutputPipes(path) { Output = Open(path + ".out", Sys.ReadWrite | Sys.NonBlocking), Error = Open(path + ".err", Sys.ReadWrite | Sys.NonBlocking) }
             : null;
 
-    /// <summary>Lets a user open them again as /dev/stdout and /dev/stderr.</summary>
+    /// <summary>Changes the owner, so that the user can reopen the pipes as /dev/stdout and /dev/stderr.</summary>
     public void GiveTo(SystemUser user)
     {
         if (Sys.ChangeOwner(OutputEnd, user.Uid, user.Gid) != 0 || Sys.ChangeOwner(ErrorEnd, user.Uid, user.Gid) != 0)
         {
-            throw new GuardException($"The output pipes could not be given to {user.Name}: {Sys.LastError()}.");
+            throw new GuardException($"The owner of the output pipes could not be changed to {user.Name}: {Sys.LastError()}.");
         }
     }
 
@@ -64,7 +64,7 @@ internal sealed class OutputPipes : IDisposable
         (OutputEnd, ErrorEnd) = (Closed(OutputEnd), Closed(ErrorEnd));
     }
 
-    /// <summary>Closes and deletes them.</summary>
+    /// <summary>Closes and deletes the pipes.</summary>
     public void Remove()
     {
         Dispose();
@@ -88,12 +88,12 @@ internal sealed class OutputPipes : IDisposable
         _ = Sys.Unlink(path);
         return Sys.MakePipe(path, OwnerOnly) == 0
             ? Open(path, Sys.ReadWrite | Sys.NonBlocking)
-            : throw new GuardException($"The pipe {path} could not be made: {Sys.LastError()}. Look for free space and free inodes there.");
+            : throw new GuardException($"The pipe {path} could not be created: {Sys.LastError()}. Check the free space and free inodes there.");
     }
 
     private static int Open(string path, int flags) => Sys.Open(path, flags | Sys.CloseOnExec, 0) is var descriptor and >= 0
         ? descriptor
-        : throw new GuardException($"The pipe {path} could not be opened: {Sys.LastError()}. Raise LimitNOFILE of the guard where too many files are open.");
+        : throw new GuardException($"The pipe {path} could not be opened: {Sys.LastError()}. If too many files are open, raise LimitNOFILE of the guard.");
 
     private static int Closed(int descriptor)
     {

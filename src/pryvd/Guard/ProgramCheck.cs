@@ -6,8 +6,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Looks at a program before its start. The tools that set limits and users can only say that something went wrong, and run what the kernel refuses
-/// as a script of the shell.
+/// Checks an executable before it is started. The wrappers that set limits and users report only a generic failure, and run a
+/// file that the kernel rejects as a shell script.
 /// </summary>
 internal static class ProgramCheck
 {
@@ -18,10 +18,10 @@ internal static class ProgramCheck
     private static readonly byte[] _elf = [0x7f, (byte)'E', (byte)'L', (byte)'F'];
     private static readonly Lazy<ushort> _own = new(() => MachineOf(Head("/proc/self/exe")));
 
-    /// <summary>Machines whose programs others run as well: x86-64 those of i386, arm64 those of arm.</summary>
+    /// <summary>ELF machine types that can also run another type: x86-64 runs i386, and arm64 runs arm.</summary>
     private static readonly Dictionary<ushort, ushort> _smaller = new() { [62] = 3, [183] = 40 };
 
-    /// <exception cref="GuardException">The path cannot be a program.</exception>
+    /// <exception cref="GuardException">The path is relative or is a folder.</exception>
     public static void RequirePath(string program)
     {
         if (!Path.IsPathFullyQualified(program))
@@ -35,13 +35,12 @@ internal static class ProgramCheck
         }
     }
 
-    /// <param name="program">Its path.</param>
-    /// <param name="user">Null for the guard's own. What others may run is not known before they try.</param>
-    /// <exception cref="GuardException">It cannot run; the message says why.</exception>
+    /// <param name="user">Null for the guard's own user. Another user's permissions cannot be checked in advance.</param>
+    /// <exception cref="GuardException">The executable cannot run; the message says why.</exception>
     public static void Require(string program, SystemUser? user)
     {
         RequirePath(program);
-        // No user can run what is on a mount without programs.
+        // A noexec mount applies to every user, so it can always be checked.
         if ((user is null ? FaultOf(program) : MountFaultOf(program)) is { } fault)
         {
             throw new GuardException($"{program} could not be started: {fault}");
@@ -61,15 +60,18 @@ internal static class ProgramCheck
         }
 
         var head = Head(program);
-        return Interpreter(head) is { } interpreter && !File.Exists(interpreter) ? $"no such file: its first line names {interpreter}. Is its package installed on this node?"
-            : IsForeign(head) ? "it is no program for this machine. Is it built for this architecture?"
-            : null;
+        if (Interpreter(head) is { } interpreter && !File.Exists(interpreter))
+        {
+            return $"no such file: its first line names {interpreter}. Is its package installed on this node?";
+        }
+
+        return IsForeign(head) ? "it is not an executable for this machine. Is it built for this architecture?" : null;
     }
 
     private static string? MountFaultOf(string program) =>
         File.Exists(program) && Sys.Access(program, Executable) != 0 && FileSystem.WhyNotExecutable(program) is { } mount ? $"{mount}." : null;
 
-    /// <summary>Empty when it may be run but not be read.</summary>
+    /// <summary>Returns the first bytes of the file, or none if it is executable but not readable.</summary>
     private static byte[] Head(string program)
     {
         try
@@ -90,7 +92,10 @@ internal static class ProgramCheck
         return text.Split(' ', '\t')[0] is { Length: > 0 } path && Path.IsPathFullyQualified(path) ? path : null;
     }
 
-    /// <summary>The kernel may know how to run programs of other machines, and then says so in a folder.</summary>
+    /// <summary>
+    /// Whether the file is for another architecture. Always false if a binfmt_misc handler is registered, because the kernel may
+    /// then be able to run it.
+    /// </summary>
     private static bool IsForeign(byte[] head) => MachineOf(head) is > 0 and var machine && _own.Value is > 0 and var own && machine != own && machine != _smaller.GetValueOrDefault(own)
         && !(Directory.Exists(OtherFormats) && Directory.EnumerateFiles(OtherFormats).Any(file => Path.GetFileName(file) is not ("register" or "status")));
 

@@ -2,10 +2,10 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Guard;
 
-/// <summary>Names the end of a run.</summary>
+/// <summary>Classifies and describes how a run ended.</summary>
 internal static class RunEnds
 {
-    /// <param name="exit">Null when it cannot be known: the process is not the guard's child, or nothing of the unit is left.</param>
+    /// <param name="exit">Null if unknown, because the process is not the guard's child or the unit no longer exists.</param>
     public static GuardEnd Of(Run run, (int? ExitCode, int Signal)? exit, FenceCause killed, long nowBootMs, bool isOutOfMemory = false)
     {
         var end = new GuardEnd { Cause = CauseOf(run, exit is not null, killed, isOutOfMemory), Signal = exit?.Signal ?? 0, EndedBootMs = nowBootMs };
@@ -19,14 +19,34 @@ internal static class RunEnds
 
     public static GuardEnd Lost(long nowBootMs) => new() { Cause = GuardEndCause.Lost, EndedBootMs = nowBootMs };
 
-    public static string Words(GuardEnd end) =>
-        (end.Cause == GuardEndCause.OutOfMemory ? "out of memory" : end.Cause.ToString().ToLowerInvariant())
-        + (end.HasExitCode ? $", exit code {end.ExitCode}" : end.Signal > 0 ? $", signal {end.Signal}" : ", exit code not known");
+    public static string Words(GuardEnd end)
+    {
+        var cause = end.Cause == GuardEndCause.OutOfMemory ? "out of memory" : end.Cause.ToString().ToLowerInvariant();
+        return cause + end switch
+        {
+            { HasExitCode: true } => $", exit code {end.ExitCode}",
+            { Signal: > 0 } => $", signal {end.Signal}",
+            _ => ", exit code not known",
+        };
+    }
 
-    private static GuardEndCause CauseOf(Run run, bool isKnown, FenceCause killed, bool isOutOfMemory) =>
-        killed == FenceCause.Lease ? GuardEndCause.Fenced
-        : run.Record.StopAsked ? GuardEndCause.Stopped
-        : isOutOfMemory ? GuardEndCause.OutOfMemory
-        : isKnown ? GuardEndCause.Exited
-        : GuardEndCause.Lost;
+    private static GuardEndCause CauseOf(Run run, bool isKnown, FenceCause killed, bool isOutOfMemory)
+    {
+        if (killed == FenceCause.Lease)
+        {
+            return GuardEndCause.Fenced;
+        }
+
+        if (run.Record.StopAsked)
+        {
+            return GuardEndCause.Stopped;
+        }
+
+        if (isOutOfMemory)
+        {
+            return GuardEndCause.OutOfMemory;
+        }
+
+        return isKnown ? GuardEndCause.Exited : GuardEndCause.Lost;
+    }
 }

@@ -6,8 +6,8 @@ using Pryv.Internal.V1;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// The guard's record of one run, in a file of its own. It is written in place, with room reserved for the end, so a full disk cannot lose an exit
-/// code. It is not flushed, because a power cut ends the processes as well.
+/// The file that holds the guard's record of one run. It has a fixed size and is overwritten in place, so a full disk cannot lose
+/// an exit code. It is not flushed, because a power failure ends the processes too.
 /// </summary>
 internal sealed class RunFile
 {
@@ -34,10 +34,10 @@ internal sealed class RunFile
         }
     }
 
-    /// <summary>The record is null when it is damaged.</summary>
+    /// <summary>The returned record is null if the file is damaged.</summary>
     public static (RunFile File, GuardRecord? Record) Open(string path) => (new RunFile(path), Parse(File.ReadAllBytes(path)));
 
-    /// <exception cref="IOException">It could not be written.</exception>
+    /// <exception cref="IOException">The record could not be written.</exception>
     public void Write(GuardRecord record) => WriteRecord(record, FileMode.OpenOrCreate);
 
     public void Delete() => File.Delete(_path);
@@ -69,7 +69,7 @@ internal sealed class RunFile
         var body = record.ToByteArray();
         if (body.Length > Bytes - HeaderBytes)
         {
-            throw new IOException($"its record would have {body.Length} bytes, {Bytes - HeaderBytes} are possible.");
+            throw new IOException($"its record would have {body.Length} bytes, but the limit is {Bytes - HeaderBytes}.");
         }
 
         var page = new byte[Bytes];

@@ -4,17 +4,17 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Guard;
 
-/// <summary>One start of one instance.</summary>
-/// <param name="Ordinal">Its <see cref="InstanceId.Number"/>.</param>
-/// <param name="Part">Its <see cref="InstanceId.Part"/>.</param>
+/// <summary>Identifies one start of one instance.</summary>
+/// <param name="Ordinal">The instance's <see cref="InstanceId.Number"/>.</param>
+/// <param name="Part">The instance's <see cref="InstanceId.Part"/>.</param>
 internal sealed record RunKey(string Component, int Ordinal, long Run, string Part = "")
 {
     private const int MostNameCharacters = 64;
 
-    // No name has it.
+    // This character cannot occur in a name.
     private const char BeforePart = '@';
 
-    /// <summary>Name of its files, and its mark in the environment of all its processes.</summary>
+    /// <summary>The name of the run's files, also used in the environment marker of all its processes.</summary>
     public string FileName => string.Create(CultureInfo.InvariantCulture, $"{Component}.{Ordinal}.{Run}{(Part.Length > 0 ? $"{BeforePart}{Part}" : "")}");
 
     public InstanceId Instance => InstanceId.Of(Component, Ordinal) with { Part = Part };
@@ -33,7 +33,7 @@ internal sealed record RunKey(string Component, int Ordinal, long Run, string Pa
             : null;
     }
 
-    /// <summary>Whether it can be a file name. Nothing that arrives over the socket may name a path.</summary>
+    /// <summary>Whether the key is safe to use as a file name. Input from the socket must never be able to name a path.</summary>
     public bool IsSound => IsName(Component) && Ordinal >= 0 && Run >= 0 && (Part.Length == 0 || IsName(Part));
 
     public bool IsSameInstance(RunKey other) => Component == other.Component && Ordinal == other.Ordinal && Part == other.Part;

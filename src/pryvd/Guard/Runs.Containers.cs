@@ -6,24 +6,25 @@ using Pryvd.Model;
 
 namespace Pryvd.Guard;
 
-/// <content>Runs that are containers. Their keepers talk to the engine and tell the main thread what became of them.</content>
+/// <summary>Runs that are containers. Their supervisors talk to the engine and report to the main thread.</summary>
 internal sealed partial class Runs
 {
     private const int SweepPaceMs = 50;
 
-    // A record of a run has 4 KiB.
+    // A run's record is limited to 4 KiB.
     private const int MostReason = 500;
 
-    /// <summary>What the keepers of containers have to say.</summary>
+    /// <summary>Receives reports from the container supervisors.</summary>
     public Inbox Inbox { get; } = new();
 
-    /// <summary>Called when a container begins to run, or has trouble.</summary>
+    /// <summary>Called when a container starts running or its error changes.</summary>
     public Action<GuardRun> Changed { get; set; } = _ => { };
 
-    // They may run at any moment, and their engine or systemd says so only later.
+    // Their processes may appear at any time, before the engine or systemd reports them.
     private IEnumerable<Run> Starting => _runs.Values.Where(run => run is { IsAlive: true, Record.Run.Pid: 0 } && (run.IsContainer || run.IsUnit));
 
-    // Those that must not run any more, and of which more may be left than the group of their main process. A unit that is told to stop does so by its own settings.
+    // Runs that must no longer run and may have processes outside the main process group. A unit that is asked to stop is stopped
+    // by its own settings.
     private IEnumerable<Run> Unwanted => _runs.Values.Where(run => run.IsAlive && (run.IsUnit ? run.HasLostLease : run is { IsContainer: true, Record.Run.Pid: 0, IsWanted: false }));
 
     /// <summary>Starts a run as a container, or returns the one that exists. The container itself starts later, or fails.</summary>
@@ -36,8 +37,8 @@ internal sealed partial class Runs
         return 0;
     });
 
-    /// <summary>The container was started.</summary>
-    /// <param name="pid">Of its main process; 0 when that has ended already.</param>
+    /// <summary>Records that the container has started.</summary>
+    /// <param name="pid">The pid of its main process, or 0 if that has already exited.</param>
     public void ContainerRuns(Run run, int pid)
     {
         if (pid == 0)
@@ -59,22 +60,22 @@ internal sealed partial class Runs
         Changed(run.Record.Run);
     }
 
-    /// <summary>The container was not started, and nothing of it is left.</summary>
+    /// <summary>Records that the container failed to start and has been cleaned up.</summary>
     public void ContainerFailed(Run run, string reason)
     {
         LetGo(run);
         End(run, new GuardEnd { Cause = GuardEndCause.NotStarted, Reason = Clip.To(reason, MostReason), EndedBootMs = BootClock.NowMs() });
     }
 
-    /// <summary>Something keeps the container from starting or ending; empty when that has passed.</summary>
+    /// <summary>Records an error that keeps the container from starting or stopping. An empty string clears it.</summary>
     public void ContainerTroubled(Run run, string trouble)
     {
         run.Record.Run.Trouble = Clip.To(trouble, MostReason);
-        log.Say(trouble.Length > 0 ? $"{run.Key}: {trouble}" : $"{run.Key}: its container engine answers again");
+        log.Say(trouble.Length > 0 ? $"{run.Key}: {trouble}" : $"{run.Key}: its container engine is responding again");
         Changed(run.Record.Run);
     }
 
-    /// <param name="state">Null when nobody can say how it ended.</param>
+    /// <param name="state">Null if the exit status is unknown.</param>
     public void ContainerEnded(Run run, ContainerState? state)
     {
         LeaveProcess(run);
@@ -82,16 +83,16 @@ internal sealed partial class Runs
         End(run, RunEnds.Of(run, state?.Exit, run.Killed, run.EndedBootMs, state?.IsOutOfMemory == true));
     }
 
-    /// <summary>The container of a run, for commands that run in it.</summary>
-    /// <exception cref="GuardException">The run is no container that runs.</exception>
+    /// <summary>Returns the container of a run, for running commands in it.</summary>
+    /// <exception cref="GuardException">The run is not a running container.</exception>
     public Container ContainerOf(RunKey key) => Find(key) switch
     {
         { IsContainer: true, IsAlive: true, Process: { } process, Keeper: { } keeper } when !process.EndsWithin(0) => keeper.Container,
-        { IsContainer: true, IsAlive: true, EndedBootMs: > 0 } => throw new GuardException("its program has ended, and the container engine has not said how yet."),
+        { IsContainer: true, IsAlive: true, EndedBootMs: > 0 } => throw new GuardException("its program has exited, and the container engine has not reported the exit status yet."),
         _ => throw new GuardException($"{key} does not run in a container now."),
     };
 
-    /// <summary>The container was removed. Whoever is the last of its instance takes the network away.</summary>
+    /// <summary>Called after the container was removed. The last container of an instance also removes the network.</summary>
     public void ContainerGone(Run run)
     {
         if (!Alive.Any(other => other.Key.Instance.Whole == run.Key.Instance.Whole))
@@ -132,7 +133,7 @@ internal sealed partial class Runs
         }
     }
 
-    // The engine is the parent of the process and knows how it ended.
+    // Only the engine, as the parent of the process, knows its exit status.
     private void LeaveProcess(Run run)
     {
         if (run.EndedBootMs == 0)

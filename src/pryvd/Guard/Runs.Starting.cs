@@ -9,14 +9,14 @@ internal sealed partial class Runs
     private GuardRun Start(GuardOrder order, bool isOutside, Func<Run, int> begin) =>
         Find(order) is { } known ? known.Record.Run : StartNew(order, RequireNew(order, isOutside), begin).Record.Run;
 
-    /// <summary>The run that was started by this order before; null for none.</summary>
+    /// <summary>Returns the run that an earlier identical request started, or null.</summary>
     public Run? Find(GuardOrder order) => Find(KeyOf(order));
 
     private static RunKey KeyOf(GuardOrder order) => new(order.Component, order.Ordinal, order.Run, order.Part);
 
-    /// <param name="order">Of a run that is not known.</param>
-    /// <param name="isOutside">Whether its program is one of this machine.</param>
-    /// <exception cref="GuardException">It cannot be started now.</exception>
+    /// <param name="order">A request for a run that does not exist yet.</param>
+    /// <param name="isOutside">Whether the executable runs on the host, not in a container.</param>
+    /// <exception cref="GuardException">The run cannot be started now.</exception>
     private RunKey RequireNew(GuardOrder order, bool isOutside)
     {
         if (((isOutside ? OrderCheck.FaultOutside(order) : null) ?? OrderCheck.Fault(order)) is { } fault)
@@ -44,7 +44,7 @@ internal sealed partial class Runs
 
         if (order.HasLeaseEndBootMs && order.LeaseEndBootMs <= BootClock.NowMs())
         {
-            throw new GuardException($"The lease of {key} has ended already: ask for a new one.");
+            throw new GuardException($"The lease of {key} has already expired: request a new one.");
         }
     }
 
@@ -91,7 +91,7 @@ internal sealed partial class Runs
         var pid = run.Record.Run.Pid;
         if (run.HasSettings && ProcessTable.Find(pid) is { } facts)
         {
-            // A program that went into the background need not lead its group.
+            // A program that has daemonized is not necessarily the leader of its process group.
             run.Record.Group = facts.Group;
         }
 
@@ -106,7 +106,13 @@ internal sealed partial class Runs
         run.Record.StartTicks = ProcessTable.Find(pid)?.StartTicks ?? 0;
         AddOutput(run);
         Save(run);
-        log.Say($"{run.Key} started as {(run.IsUnit ? $"{run.Record.Run.Unit}, " : run.IsContainer ? $"{run.Record.Run.Container}, " : "")}process {pid}");
+        var startedAs = run switch
+        {
+            { IsUnit: true } => $"{run.Record.Run.Unit}, ",
+            { IsContainer: true } => $"{run.Record.Run.Container}, ",
+            _ => "",
+        };
+        log.Say($"{run.Key} started as {startedAs}process {pid}");
         if (run.IsChild)
         {
             MemoryPriority.GiveBack(pid);

@@ -2,22 +2,29 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Guard;
 
-/// <content>
-/// Every process of a run is told to stop and has the whole grace, also when the main process ends first, as a start script does. A child that has ended stays
-/// a zombie meanwhile: nothing else can get its number, by which the fence kills the group.
-/// </content>
+/// <summary>
+/// Stops runs. Every process of a run is signalled and gets the full grace period, even if the main process exits first, as a
+/// start script does. An exited child stays a zombie until then, so that its pid, by which the fence kills the group, cannot be
+/// reused.
+/// </summary>
 internal sealed partial class Runs
 {
-    /// <summary>Of one run. Those that it has beyond that are looked for when these have ended.</summary>
+    /// <summary>Per run. Any further processes are found by another scan after these have exited.</summary>
     private const int MostAwaited = 64;
 
-    /// <summary>Told to stop through their group. What has left that is still to be told.</summary>
+    /// <summary>Runs whose process group was signalled. Processes that left the group still need the signal.</summary>
     private readonly HashSet<Run> _told = [];
 
-    /// <summary>Their main process has ended. Units and containers have parents that see to the rest.</summary>
+    /// <summary>
+    /// Runs whose main process has exited. Units and containers are excluded, because their parents clean up the remaining
+    /// processes.
+    /// </summary>
     private IEnumerable<Run> Leaving => _runs.Values.Where(run => run is { IsAlive: true, EndedBootMs: > 0, IsUnit: false, IsContainer: false });
 
-    /// <summary>Looks for processes that are left of runs, and ends the runs that have none or no time any more. One look at all processes covers all runs.</summary>
+    /// <summary>
+    /// Finds the remaining processes of runs, and ends the runs that have none or whose grace period has expired. A single scan
+    /// of the process table covers all runs.
+    /// </summary>
     public void SeeToStops()
     {
         var ended = Leaving.Where(run => run.Rest.Count == 0 || fence.HasKilled(run.Key)).ToList();
@@ -39,7 +46,7 @@ internal sealed partial class Runs
         }
     }
 
-    /// <summary>Takes on a run whose main process ended while there was no guard.</summary>
+    /// <summary>Adopts a run whose main process exited while no guard was running.</summary>
     public void AdoptRest(Run run)
     {
         run.EndedBootMs = BootClock.NowMs();
@@ -57,7 +64,7 @@ internal sealed partial class Runs
 
         if (run.AskedSignal == 0)
         {
-            // It ended by itself. What it started may have something to save.
+            // The main process exited on its own. Stop its children gracefully, because they may have data to save.
             run.AskedSignal = run.Ending.Signal;
             Tell(left, run.AskedSignal);
             fence.LimitGrace(run.Key, BootClock.NowMs() + run.Ending.GraceMs);
@@ -91,7 +98,7 @@ internal sealed partial class Runs
         }
     }
 
-    /// <summary>The living processes of each run: all in its session, and all with its mark, wherever they went.</summary>
+    /// <summary>Returns the live processes of each run: those in its session and those that have its marker.</summary>
     private ILookup<Run, (int Pid, int Group)> ProcessesOf(HashSet<Run> wanted)
     {
         var sessions = Alive.Where(run => run is { IsContainer: false, Process: not null } or { IsContainer: false, IsUnit: false }).DistinctBy(run => run.Record.Run.Pid).ToDictionary(run => run.Record.Run.Pid);

@@ -14,19 +14,19 @@ internal sealed partial class Runs
     private readonly Systemd _systemd = new(folder);
     private UnitWatch? _watch;
 
-    // Marks, by units that systemd may have started though it did not say so.
+    // Markers by unit name, for units that systemd may have started without confirming it.
     private readonly Dictionary<string, string> _doubted = [];
 
     /// <summary>Sends the answer to a request.</summary>
     public Action<GuardCaller, GuardReply> Answer { get; set; } = (_, _) => { };
 
-    /// <summary>Whether a unit starts just now that must end with this guard.</summary>
+    /// <summary>Whether a leased unit, which must stop with this guard, is currently starting.</summary>
     public bool BeginsLeased => Starting.Any(run => run is { IsUnit: true, IsLeased: true });
 
     private UnitWatch Watch => _watch ??= new UnitWatch(
         (run, pid) => Inbox.Leave(() => UnitGoes(run, pid)), (run, reason) => Inbox.Leave(() => UnitFailed(run, reason)), (run, end) => Inbox.Leave(() => End(run, end)), log);
 
-    /// <summary>Starts a run as a unit. systemd may take its time, so the answer comes later.</summary>
+    /// <summary>Starts a run as a unit. systemd may be slow, so the reply is sent later.</summary>
     /// <exception cref="GuardException">The run cannot be started.</exception>
     public void StartUnit(GuardUnitOrder order, GuardCaller caller, ulong id)
     {
@@ -66,13 +66,13 @@ internal sealed partial class Runs
         }
         catch (Exception failure)
         {
-            // Nobody would hear of this run any more, and no other one could take its place.
+            // Without a reply, the run would stay pending forever and block later runs of the instance.
             log.Say($"{run.Key} could not be started: {failure}");
-            return (0, new GuardException($"{run.Key} could not be started, and guard.log says where: {failure.Message}"));
+            return (0, new GuardException($"{run.Key} could not be started (see guard.log for details): {failure.Message}"));
         }
     }
 
-    /// <param name="pid">0 for one that starts later.</param>
+    /// <param name="pid">0 if the unit starts later.</param>
     private GuardReply Begun(Run run, int pid, ulong id)
     {
         if (pid > 0)
@@ -87,7 +87,9 @@ internal sealed partial class Runs
         return new GuardReply { Id = id, Run = run.Record.Run };
     }
 
-    /// <summary>Nothing of it is left, or may be: not even while systemd is silent.</summary>
+    /// <summary>
+    /// Removes a run that failed to start. None of its processes may survive, even while systemd is unresponsive.
+    /// </summary>
     private GuardReply Refused(Run run, GuardException refusal, ulong id)
     {
         if (refusal is SilenceException)
@@ -100,7 +102,7 @@ internal sealed partial class Runs
         return new GuardReply { Id = id, Refusal = GuardRefusals.Of(refusal) };
     }
 
-    /// <summary>The marks of units that must not run and that systemd has not ended yet.</summary>
+    /// <summary>Returns the markers of units that must not run but that systemd has not stopped yet.</summary>
     private HashSet<string> Unended()
     {
         _doubted.Keys.Where(unit => !Watch.IsInDoubt(unit)).ToList().ForEach(unit => _doubted.Remove(unit));
@@ -109,7 +111,7 @@ internal sealed partial class Runs
 
     private static void Aside(Run run, Action work) => new Thread(() => work(), StackBytes) { Name = run.Record.Run.Unit, IsBackground = true }.Start();
 
-    /// <summary>It has started late, or has another main process.</summary>
+    /// <summary>Called when the unit has started late or its main process has changed.</summary>
     private void UnitGoes(Run run, int pid)
     {
         UnitBegan(run, pid);
@@ -127,7 +129,7 @@ internal sealed partial class Runs
         Began(run);
         if (run.Record.StopAsked)
         {
-            // It was told so before there was anybody to tell.
+            // A stop was requested before there was a process to signal.
             Stop(run.Key, run.Ending.Signal, run.Ending.GraceMs);
         }
     }
@@ -137,8 +139,8 @@ internal sealed partial class Runs
         : new GuardEnd { Cause = GuardEndCause.NotStarted, Reason = Clip.To(reason, MostReason), EndedBootMs = BootClock.NowMs() });
 
     /// <summary>
-    /// Commands that stop a unit are for systemd, which runs them itself when the machine goes down: it would not begin before the guard has ended. Otherwise the unit's
-    /// processes get the signal as its KillMode says.
+    /// If the unit has stop commands, systemd runs them. During a machine shutdown it would not start them until the guard has
+    /// exited, so in that case, and for units without stop commands, the processes are signalled according to KillMode.
     /// </summary>
     private void StopBySettings(Run run, int signal) => Aside(run, () =>
     {
@@ -156,7 +158,7 @@ internal sealed partial class Runs
         }
         catch (GuardException silence)
         {
-            log.Say($"{run.Key}: its main process alone is told to stop: {silence.Message}");
+            log.Say($"{run.Key}: only its main process is signalled to stop: {silence.Message}");
             Inbox.Leave(() => TellMain(run, signal));
         }
     });

@@ -6,13 +6,13 @@ using Pryvd.Guard.Units;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// All runs, and everything that is done with them. Only the guard's main thread uses this; the fence and the output pump have threads of their own.
+/// Manages all runs. Used only by the guard's main thread; the fence and the output pump have their own threads.
 /// </summary>
 internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch deathWatch, OutputPump output, GuardLog log)
 {
     private const int SavePaceMs = 1_000;
 
-    /// <summary>Marks all processes of a run through their environment, wherever they go.</summary>
+    /// <summary>The environment variable that identifies all processes of a run, even those that leave its session.</summary>
     public const string MarkVariable = "PRYVD_RUN";
 
     private const int MostAlive = 2_000;
@@ -26,13 +26,22 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
 
     public IEnumerable<Run> Alive => _runs.Values.Where(r => r.IsAlive);
 
-    /// <summary>Called for each end of a run.</summary>
+    /// <summary>Called whenever a run ends.</summary>
     public Action<GuardRun> Ended { get; set; } = _ => { };
 
-    /// <summary>Milliseconds until something is due by itself; -1 for never.</summary>
-    public int QuietMs => Starting.Any() || Leaving.Any() || Unwanted.Any() || _doubted.Count > 0 ? SweepPaceMs
-        : _runs.Values.Any(r => r.IsUnsaved) ? SavePaceMs
-        : -1;
+    /// <summary>Milliseconds until periodic work is due, or -1 if there is none.</summary>
+    public int QuietMs
+    {
+        get
+        {
+            if (Starting.Any() || Leaving.Any() || Unwanted.Any() || _doubted.Count > 0)
+            {
+                return SweepPaceMs;
+            }
+
+            return _runs.Values.Any(r => r.IsUnsaved) ? SavePaceMs : -1;
+        }
+    }
 
     public string MarkOf(RunKey run) => $"{MarkVariable}={_mark}.{run.FileName}";
 
@@ -42,7 +51,8 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
 
     public void Stop(RunKey key, int signal, int graceMs)
     {
-        // What ended before it was asked has ended by itself, though the engine of a container may not have said so yet.
+        // A process that exited before the stop request counts as having exited on its own, even if the container engine has not
+        // reported it yet.
         if (Find(key) is not { IsAlive: true, EndedBootMs: 0 } run)
         {
             return;
@@ -69,7 +79,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
             }
             else
             {
-                // Images expect that only their main process is asked, as the engines do it.
+                // Container images expect only their main process to be signalled, as the engines do.
                 _ = Sys.Kill(run.IsContainer ? run.Record.Run.Pid : -run.Record.Run.Pid, signal);
                 if (!run.IsContainer)
                 {
@@ -83,9 +93,8 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         fence.LimitGrace(key, BootClock.NowMs() + Math.Max(0, graceMs));
     }
 
-    /// <param name="key">The run.</param>
-    /// <param name="endBootMs">On CLOCK_BOOTTIME.</param>
-    /// <param name="shorten">Whether the end may also move closer.</param>
+    /// <param name="endBootMs">Expiry time on CLOCK_BOOTTIME.</param>
+    /// <param name="shorten">Whether the expiry may also move earlier.</param>
     public void Lease(RunKey key, long endBootMs, bool shorten)
     {
         if (Find(key) is not { IsAlive: true } run)
@@ -95,7 +104,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
 
         if (!run.IsLeased)
         {
-            throw new GuardException($"{key} is not held on a lease: it was started without one.");
+            throw new GuardException($"{key} has no lease: it was started without one.");
         }
 
         run.Record.Run.LeaseEndBootMs = shorten ? endBootMs : Math.Max(run.Record.Run.LeaseEndBootMs, endBootMs);
@@ -140,7 +149,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         }
     }
 
-    /// <summary>Takes on a run that an earlier guard left behind.</summary>
+    /// <summary>Adopts a run that a previous guard left behind.</summary>
     public void Adopt(Run run)
     {
         _runs[run.Key] = run;
@@ -164,7 +173,7 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         }
     }
 
-    /// <summary>Handles the end of a run's main process, or of another one that was awaited.</summary>
+    /// <summary>Handles the exit of a run's main process, or of another process that the guard was waiting for.</summary>
     public void ProcessEnded(Run run)
     {
         if (run.IsUnit)
@@ -185,15 +194,13 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         }
     }
 
-    /// <summary>Records an end, and cleans up what is left of the run.</summary>
-    /// <param name="run">The run.</param>
-    /// <param name="end">How it ended.</param>
-    /// <param name="mayHaveMore">Whether processes may be left that are to be killed.</param>
+    /// <summary>Records how the run ended and cleans up after it.</summary>
+    /// <param name="mayHaveMore">Whether processes may remain that must be killed.</param>
     public void End(Run run, GuardEnd end, bool mayHaveMore = true)
     {
         if (run.Record.BootId != ProcessTable.BootId)
         {
-            // It ended with the machine, before the present clock began.
+            // The run ended with a previous boot, before the current clock started.
             end.EndedBootMs = 0;
         }
 
@@ -220,10 +227,10 @@ internal sealed partial class Runs(GuardFolder folder, Fence fence, DeathWatch d
         Ended(run.Record.Run);
     }
 
-    /// <summary>Kills processes that are left of runs that are over.</summary>
+    /// <summary>Kills leftover processes of runs that have ended.</summary>
     public void KillStrays() => _strays.Kill(Unwanted.Where(run => run.IsContainer).Select(run => MarkOf(run.Key)), Unended());
 
-    /// <summary>Writes the records that a full disk refused.</summary>
+    /// <summary>Retries writing records that failed, for example because the disk was full.</summary>
     public void SaveUnsaved()
     {
         foreach (var run in _runs.Values.Where(r => r.IsUnsaved))

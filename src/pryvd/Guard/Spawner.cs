@@ -7,8 +7,9 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard;
 
 /// <summary>
-/// Starts programs with posix_spawn, those of instances by way of prlimit (<see cref="OpenFileLimit"/>), which then becomes the program. To run as
-/// another user it starts setpriv (util-linux) in between. Only the guard's main thread may use this, since the working directory belongs to the whole process.
+/// Starts processes with posix_spawn. Instances are started through prlimit (<see cref="OpenFileLimit"/>), which then execs the
+/// program, and through setpriv (util-linux) if they run as another user. Only the guard's main thread may use this class,
+/// because the working directory is process-wide.
 /// </summary>
 internal static class Spawner
 {
@@ -37,8 +38,10 @@ internal static class Spawner
         return pid;
     }
 
-    /// <summary>The same for a short command. If the command of another user cannot be started, it ends with 126 or 127, as in a shell.</summary>
-    /// <exception cref="GuardException">The command could not be started, and nothing of it is left.</exception>
+    /// <summary>
+    /// Starts a short command. If it runs as another user and cannot be executed, it exits with 126 or 127, as in a shell.
+    /// </summary>
+    /// <exception cref="GuardException">The command could not be started, and no process is left.</exception>
     public static int Spawn(GuardCommand order, IEnumerable<string> environment)
     {
         var (output, error) = (-1, -1);
@@ -49,7 +52,8 @@ internal static class Spawner
             ProgramCheck.Require(order.Command[0], user);
             (output, error) = (OpenFor(user, order.Output, order.OutputInode), OpenFor(user, order.Error, order.ErrorInode));
             var command = user is null ? order.Command : As(user, order.Command);
-            var pid = Spawn(order.Limits is { } limits ? [.. ScopeOf(limits), .. command] : command, order.WorkingDirectory, environment, output, error, input is not null ? CallerFile.PathOf(input) : order.Input.Length > 0 ? order.Input : NullDevice.Path);
+            var inputPath = order.Input.Length > 0 ? order.Input : NullDevice.Path;
+            var pid = Spawn(order.Limits is { } limits ? [.. ScopeOf(limits), .. command] : command, order.WorkingDirectory, environment, output, error, input is not null ? CallerFile.PathOf(input) : inputPath);
             OpenFileLimit.GiveTo(pid);
             MemoryPriority.GiveBack(pid);
             return pid;
@@ -61,7 +65,10 @@ internal static class Spawner
         }
     }
 
-    /// <summary>systemd-run registers its own process with these limits and then becomes the command. Without it there are none.</summary>
+    /// <summary>
+    /// systemd-run puts its own process into a scope with these limits and then execs the command. Without systemd-run, no limits
+    /// apply.
+    /// </summary>
     private static IEnumerable<string> ScopeOf(GuardLimits limits) => !File.Exists(ScopeMaker) ? [] :
     [
         ScopeMaker, "--scope", "--quiet", "--collect",
@@ -73,7 +80,7 @@ internal static class Spawner
     ];
 
     private static SafeFileHandle Find(string path, ulong inode) => CallerFile.Find(path, inode)
-        ?? throw new GuardException($"{path} is not what it was when the command was asked for, so nothing is started: whoever asked is gone.");
+        ?? throw new GuardException($"{path} is no longer the file that the request referred to, so the command is not started: the caller is gone.");
 
     private static int OpenFor(SystemUser? user, string path, ulong inode)
     {
@@ -133,15 +140,24 @@ internal static class Spawner
 
         var user = RequireUser(name);
         var own = Sys.EffectiveUser();
-        return user.Uid == own ? null
-            : own == 0 ? user
-            : throw new GuardException($"Nothing can run as user {name}, because the guard does not run as root (but as uid {own}).");
+        if (user.Uid == own)
+        {
+            return null;
+        }
+
+        if (own != 0)
+        {
+            throw new GuardException($"Cannot run as user {name}, because the guard does not run as root (but as uid {own}).");
+        }
+
+        return user;
     }
 
-    // posix_spawn only reports that the first tool started. Whether the last became the program shows in what the process runs afterwards.
+    // posix_spawn reports only that the first wrapper started. To know that the last wrapper has executed the program, poll the
+    // executable of the process.
     private static void AwaitProgram(int pid, IEnumerable<string> tools, GuardOrder order, OutputPipes pipes)
     {
-        using var process = ProcessHandle.Open(pid) ?? throw new GuardException($"Process {pid} is gone before it could be watched.");
+        using var process = ProcessHandle.Open(pid) ?? throw new GuardException($"Process {pid} exited before it could be monitored.");
         var former = tools.Select(tool => Path.GetFullPath(new FileInfo(tool).ResolveLinkTarget(true)?.FullName ?? tool)).ToHashSet();
         var deadline = BootClock.NowMs() + ExecPatienceMs;
         while (!process.EndsWithin(1))
@@ -156,7 +172,7 @@ internal static class Spawner
                 _ = Sys.Kill(-pid, PosixSignals.Kill);
                 _ = process.EndsWithin(ExecPatienceMs);
                 process.Reap();
-                throw new GuardException($"{order.Command[0]} was not reached within {ExecPatienceMs / 1000} s as user {order.User}.");
+                throw new GuardException($"{order.Command[0]} did not start within {ExecPatienceMs / 1000} s as user {order.User}.");
             }
         }
 

@@ -2,7 +2,10 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Guard;
 
-/// <summary>Kills processes of runs that must not run any more, wherever they went. They are known by the mark in their environment.</summary>
+/// <summary>
+/// Kills leftover processes of runs that must no longer run. They are found by the marker in their environment, even if they left
+/// the run's session.
+/// </summary>
 internal sealed class Strays(GuardLog log)
 {
     private const int PaceMs = 1_000;
@@ -11,12 +14,13 @@ internal sealed class Strays(GuardLog log)
     private readonly Dictionary<string, long> _nextBootMs = [];
     private readonly HashSet<int> _killed = [];
 
-    /// <summary>Adds the mark of a run that has ended.</summary>
+    /// <summary>Adds the marker of a run that has ended.</summary>
     public void Add(string mark) => _marks.Add(mark);
 
-    /// <summary>One look at all processes covers all marks.</summary>
-    /// <param name="starting">Marks whose processes may come at any moment.</param>
-    /// <param name="lasting">Marks that only systemd can end for good, which may take long. They are looked for once a second.</param>
+    /// <summary>Kills the processes of all markers in a single scan of the process table.</summary>
+    /// <param name="starting">Markers whose processes may appear at any time.</param>
+    /// <param name="lasting">Markers of units that only systemd can stop permanently, which may take long. They are scanned for
+    /// once a second.</param>
     public void Kill(IEnumerable<string> starting, IReadOnlySet<string> lasting)
     {
         var now = BootClock.NowMs();
@@ -38,13 +42,13 @@ internal sealed class Strays(GuardLog log)
         {
             if (!_killed.Contains(pid))
             {
-                log.Say($"process {pid} is left of a run that is over and is killed ({line})");
+                log.Say($"process {pid} is left over from a run that has ended and is killed ({line})");
             }
 
             _ = Sys.Kill(pid, PosixSignals.Kill);
         }
 
-        // One that waits for a disk dies only when that answers.
+        // Remember the pids to log each only once: a process that waits for a disk dies only when the disk responds.
         _killed.Clear();
         _killed.UnionWith(found.Select(process => process.Pid));
         _marks.Clear();

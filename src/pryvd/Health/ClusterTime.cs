@@ -1,36 +1,51 @@
 namespace Pryvd.Health;
 
 /// <summary>
-/// The cluster's time. Commands are stamped with it, and it decides when tokens expire, events grow old and certificates are renewed. It follows the
-/// nodes' clocks, but a sudden leap only after it has lasted, because a time server may be wrong for a while.
+/// The cluster time. Commands are stamped with it, and it determines when tokens expire, events are pruned and certificates are
+/// renewed. It follows the nodes' clocks, but accepts a large jump only after it has persisted, because a time server may be
+/// wrong for a while.
 /// </summary>
 /// <param name="AtMs">Milliseconds since 1970-01-01 UTC at <paramref name="Passed"/>.</param>
-/// <param name="Passed">The same moment on a clock that is never set.</param>
-/// <param name="IsAhead">Whether the clocks are behind this time. It then runs at half speed until they have caught up, because the time of commands does not go back by itself.</param>
-/// <param name="ApartSince">Since when the clocks have been more than a leap away; null when they are not.</param>
-/// <param name="BackToMs">The time of the clocks once they have been a leap behind for long; the cluster's time should be set back to it.</param>
+/// <param name="Passed">The same instant on the monotonic clock.</param>
+/// <param name="IsAhead">Whether this time is ahead of the clocks. It then runs at half speed until they catch up, because
+/// command timestamps never go back automatically.</param>
+/// <param name="ApartSince">Since when the clocks have differed by more than <see cref="Leap"/>, or null.</param>
+/// <param name="BackToMs">The time of the clocks, once they have been far behind for long enough. The cluster time should be set
+/// back to it.</param>
 public sealed record ClusterTime(long AtMs, TimeSpan Passed, bool IsAhead = false, TimeSpan? ApartSince = null, long? BackToMs = null)
 {
-    /// <summary>The largest difference that is followed at once. A cluster that was off over a long weekend is right immediately.</summary>
+    /// <summary>
+    /// The largest difference that is accepted immediately. A cluster that was off over a long weekend gets the right time at
+    /// once.
+    /// </summary>
     public static readonly TimeSpan Leap = TimeSpan.FromDays(3);
 
     public static readonly TimeSpan Patience = TimeSpan.FromHours(1);
 
-    /// <summary>No cluster is older than this. A machine without a battery starts long before, and its time is dropped at once.</summary>
+    /// <summary>
+    /// No cluster is older than this. A machine without a clock battery boots with a much earlier time, which is discarded
+    /// immediately.
+    /// </summary>
     private static readonly long _firstMs = new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds();
 
     public long NowMs(TimeSpan passed) => AtMs + (long)((passed - Passed).TotalMilliseconds * (IsAhead ? 0.5 : 1));
 
-    /// <summary>The time after a look at the clocks.</summary>
-    /// <param name="clocksMs">The present time on the clocks of all nodes, this one included.</param>
+    /// <summary>Returns the cluster time after comparing it with the nodes' clocks.</summary>
+    /// <param name="clocksMs">The current time on the clocks of all nodes, including this one.</param>
     /// <param name="appliedMs">The time of the last command.</param>
-    /// <param name="passed">Now, on the clock that is never set.</param>
+    /// <param name="passed">The current monotonic time.</param>
     public ClusterTime Follow(IEnumerable<long> clocksMs, long appliedMs, TimeSpan passed)
     {
         var now = Math.Max(NowMs(passed), appliedMs);
         var clock = Middle(clocksMs, now);
         var isApart = Math.Abs(clock - now) > Leap.TotalMilliseconds && now >= _firstMs;
-        TimeSpan? since = !isApart ? null : IsAhead == clock < now ? ApartSince ?? passed : passed;
+        TimeSpan? since = null;
+        if (isApart)
+        {
+            var isSameDirection = IsAhead == (clock < now);
+            since = isSameDirection ? ApartSince ?? passed : passed;
+        }
+
         var hasLasted = passed - since >= Patience;
         return (clock < now, isApart && !hasLasted) switch
         {
@@ -40,7 +55,10 @@ public sealed record ClusterTime(long AtMs, TimeSpan Passed, bool IsAhead = fals
         };
     }
 
-    /// <summary>The median clock, so that a few wrong ones have no effect. Of two in the middle, the one closer to now.</summary>
+    /// <summary>
+    /// Returns the median, so that a few wrong clocks have no effect. With an even count, it picks the middle value closer to
+    /// now.
+    /// </summary>
     private static long Middle(IEnumerable<long> clocksMs, long nowMs)
     {
         var all = clocksMs.Order().ToList();

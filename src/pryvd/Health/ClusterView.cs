@@ -4,32 +4,36 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Health;
 
-/// <summary>What this leader heard of the nodes since it leads: approximate, its own, and not replicated (O2).</summary>
+/// <summary>
+/// The node reports that this leader has received since it was elected. Approximate, local to the leader and not replicated (O2).
+/// </summary>
 public sealed record ClusterView
 {
     private ClusterView(TimeSpan listeningSince) => ListeningSince = listeningSince;
 
-    /// <summary>Before this nothing was heard, whatever was said.</summary>
+    /// <summary>Reports sent before this time were not received by this leader.</summary>
     public TimeSpan ListeningSince { get; private init; }
 
     private ImmutableDictionary<NodeId, NodeView> Nodes { get; init; } = ImmutableDictionary<NodeId, NodeView>.Empty;
 
-    /// <summary>The nodes that are to report, and since when.</summary>
+    /// <summary>The nodes that are expected to report, and since when.</summary>
     private ImmutableDictionary<NodeId, TimeSpan> Awaited { get; init; } = ImmutableDictionary<NodeId, TimeSpan>.Empty;
 
     public static ClusterView Begin(TimeSpan now) => new(now);
 
-    /// <summary>Takes a report in. A late one, sent before one that is known, changes nothing.</summary>
-    /// <param name="report">What the node said.</param>
-    /// <param name="now">When it came in.</param>
-    /// <param name="applied">What the leader has applied.</param>
-    /// <param name="pace">Reports come at least so often. One that comes later says nothing of what the node could have by now.</param>
+    /// <summary>Records a report. A report that is older than the known one is ignored.</summary>
+    /// <param name="now">When the report arrived.</param>
+    /// <param name="applied">The leader's applied index.</param>
+    /// <param name="pace">Reports normally arrive at least this often. After a longer gap, the previous report says nothing about
+    /// how far the node should be by now.</param>
     public ClusterView Observe(NodeReport report, TimeSpan now, long applied = long.MaxValue, TimeSpan pace = default) =>
         Find(report.Node) is var known && known?.Run == report.Run && known.Sequence >= report.Sequence
             ? this
             : this with { Nodes = Nodes.SetItem(report.Node, NodeView.Of(report, known, now) with { LeaderApplied = applied, Due = known is not null && now - known.HeardAt < pace ? known.LeaderApplied : applied }) };
 
-    /// <summary>The listener was away for so long, which counts for nobody's silence.</summary>
+    /// <summary>
+    /// Excludes a period in which the leader itself was paused, so that it does not count as silence of any node.
+    /// </summary>
     public ClusterView Without(TimeSpan away) => this with
     {
         ListeningSince = ListeningSince + away,
@@ -37,7 +41,7 @@ public sealed record ClusterView
         Awaited = Awaited.ToImmutableDictionary(node => node.Key, node => node.Value + away),
     };
 
-    /// <summary>Reports of these nodes are awaited, and of no others: of those that are new among them from now on (H2).</summary>
+    /// <summary>Sets the nodes that are expected to report. For newly added nodes, the wait starts now (H2).</summary>
     public ClusterView Await(IEnumerable<NodeId> nodes, TimeSpan now) =>
         this with { Awaited = nodes.ToImmutableDictionary(node => node, node => Awaited.GetValueOrDefault(node, now)) };
 
@@ -45,11 +49,11 @@ public sealed record ClusterView
 
     public IEnumerable<NodeId> Known => Nodes.Keys;
 
-    /// <summary>For how long nothing was heard of the node, as far as this leader can say.</summary>
+    /// <summary>Time since this leader last received a report from the node.</summary>
     public TimeSpan SilenceOf(NodeId node, TimeSpan now) =>
         now - (Find(node) is { } known && known.HeardAt > ListeningSince ? known.HeardAt : ListeningSince);
 
-    /// <summary>For how much of that time it was to report.</summary>
+    /// <summary>The part of the silence during which the node was expected to report.</summary>
     public TimeSpan OverdueOf(NodeId node, TimeSpan now)
     {
         var silence = SilenceOf(node, now);
@@ -57,8 +61,8 @@ public sealed record ClusterView
     }
 
     /// <summary>
-    /// Whether the node, which was told not to run the instance, says that it does not: it has read that order and the last record
-    /// of the instance, names no other state than the recorded one, and claims no lease for it.
+    /// Whether the node confirms that an instance it was told to stop has stopped: it has applied the assignment and the last
+    /// status, reports no differing state, and claims no lease for the instance.
     /// </summary>
     public bool IsStopped(Assignment assignment, InstanceStatus? status) =>
         !assignment.Wanted

@@ -3,24 +3,30 @@ using Pryvd.Model;
 
 namespace Pryvd.Health;
 
-/// <summary>Whether a disk is full or will be soon, by what was left on it within the last hour.</summary>
+/// <summary>Determines whether a disk is full or will be soon, from its free space over the last hour.</summary>
 public sealed record DiskRoom
 {
     private const long Mebibyte = 1 << 20;
 
-    /// <summary>Of a large disk a tenth is much.</summary>
+    /// <summary>Caps the 10 % threshold, which would be too much on a large disk.</summary>
     private const long MostForFilling = 10_240 * Mebibyte;
 
-    /// <summary>What artifacts and copies leave on the disk, see the agent.</summary>
+    /// <summary>The space that the agent leaves free when it writes artifacts and copies.</summary>
     private const long MostForFull = 64 * Mebibyte;
 
-    /// <summary>More than that has to be free again before a disk counts as well: it would turn with each file otherwise.</summary>
+    /// <summary>
+    /// A disk counts as healthy again only when this multiple of the threshold is free. Otherwise the state would flap with every
+    /// file.
+    /// </summary>
     private const double Back = 1.25;
 
     private static readonly TimeSpan Remembered = TimeSpan.FromHours(1);
     private static readonly TimeSpan ShortestCourse = TimeSpan.FromSeconds(20);
 
-    /// <summary>A pace that was kept for so long is believed, and somebody has to come before the disk is full.</summary>
+    /// <summary>
+    /// A fill rate that lasts this long is trusted. A warning is raised if it would fill the disk soon enough that an operator
+    /// must act.
+    /// </summary>
     private static readonly TimeSpan SteadyAfter = TimeSpan.FromMinutes(50);
     private static readonly TimeSpan Soon = TimeSpan.FromHours(12);
     private static readonly TimeSpan Far = TimeSpan.FromDays(30);
@@ -36,7 +42,9 @@ public sealed record DiskRoom
     /// <summary>None, filling or full.</summary>
     public TroubleKind Kind { get; private init; }
 
-    /// <summary>When it will be full at the pace of the last hour; null when it does not fill up, or that is not known yet.</summary>
+    /// <summary>
+    /// Time until the disk is full at the rate of the last hour. Null if it is not filling up, or the rate is not known yet.
+    /// </summary>
     public TimeSpan? FullIn
     {
         get
@@ -51,8 +59,8 @@ public sealed record DiskRoom
         }
     }
 
-    /// <param name="space">What there is now.</param>
-    /// <param name="now">Any clock that goes on evenly.</param>
+    /// <param name="space">The current free space.</param>
+    /// <param name="now">Time on any monotonic clock.</param>
     public DiskRoom Then(DiskSpace space, TimeSpan now)
     {
         var course = Course.Enqueue((now, space.FreeBytes));
@@ -65,23 +73,33 @@ public sealed record DiskRoom
         return next with { Kind = next.Judge(Kind) };
     }
 
-    /// <summary>What people are told; null while there is room.</summary>
-    /// <param name="node">Its name.</param>
-    /// <param name="taken">What takes the room.</param>
+    /// <summary>Returns the warning for operators, or null while there is enough space.</summary>
+    /// <param name="node">The node's name.</param>
+    /// <param name="taken">A description of what uses most of the space.</param>
     public NodeTrouble? Trouble(string node, string taken) => Kind == TroubleKind.None ? null : new(
         Kind,
         (Kind == TroubleKind.DiskFull ? $"The disk of {node} is full" : $"The disk of {node} is nearly full")
-        + $": {Left}{(Kind == TroubleKind.DiskFilling && FullIn is { } soon && soon < Far ? $", and at the present pace it is full in {Age.Of((long)soon.TotalMilliseconds)}" : "")}. "
-        + $"Most of it: {taken}. Delete what nobody needs, enlarge the disk, or move instances to other nodes{(Kind == TroubleKind.DiskFull ? "; the node itself goes on meanwhile" : "")}.");
+        + $": {Left}{(Kind == TroubleKind.DiskFilling && FullIn is { } soon && soon < Far ? $", and at the current rate it is full in {Age.Of((long)soon.TotalMilliseconds)}" : "")}. "
+        + $"Most of it: {taken}. Delete unneeded files, enlarge the disk, or move instances to other nodes{(Kind == TroubleKind.DiskFull ? "; the node itself keeps running" : "")}.");
 
     private string Left => Space.Files > 0 && Space.FreeFiles < Space.Files / 20
-        ? $"{Space.FreeFiles} more files can be made on it"
+        ? $"{Space.FreeFiles} more files can be created on it"
         : $"{Quantities.Show(Space.FreeBytes)} of {Quantities.Show(Space.Bytes)} are free";
 
-    private TroubleKind Judge(TroubleKind before) =>
-        IsShort(before == TroubleKind.DiskFull, Math.Min(Space.Bytes / 50, MostForFull), Math.Max(1, Space.Files / 1_000)) ? TroubleKind.DiskFull
-        : IsShort(before != TroubleKind.None, Math.Min(Space.Bytes / 10, MostForFilling), Space.Files / 20) || IsSoonFull ? TroubleKind.DiskFilling
-        : TroubleKind.None;
+    private TroubleKind Judge(TroubleKind before)
+    {
+        if (IsShort(before == TroubleKind.DiskFull, Math.Min(Space.Bytes / 50, MostForFull), Math.Max(1, Space.Files / 1_000)))
+        {
+            return TroubleKind.DiskFull;
+        }
+
+        if (IsShort(before != TroubleKind.None, Math.Min(Space.Bytes / 10, MostForFilling), Space.Files / 20) || IsSoonFull)
+        {
+            return TroubleKind.DiskFilling;
+        }
+
+        return TroubleKind.None;
+    }
 
     private bool IsShort(bool wasShort, long bytes, long files) =>
         Space.FreeBytes < (wasShort ? Back : 1) * bytes || (Space.Files > 0 && Space.FreeFiles < (wasShort ? Back : 1) * files);

@@ -2,27 +2,34 @@ using Pryvd.Model;
 
 namespace Pryvd.Health;
 
-/// <summary>All times that follow from the dead timeout. They are counted on clocks that are never set, each of which may drift by <see cref="Drift"/>.</summary>
+/// <summary>
+/// All timeouts that are derived from the dead timeout. They are measured on monotonic clocks, each of which may drift by
+/// <see cref="Drift"/>.
+/// </summary>
 public sealed record HealthTiming
 {
-    /// <summary>How far a clock may be off, as a share of the time that it counts.</summary>
+    /// <summary>Maximum clock drift, as a fraction of the measured time.</summary>
     public const double Drift = 0.1;
 
-    /// <summary>The longest planned stop. After it the node's instances are given away.</summary>
+    /// <summary>The maximum duration of a planned stop. After it, the node's instances fail over.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(60);
 
     private HealthTiming(TimeSpan dead, TimeSpan former) => (Set, Dead) = (dead, former > dead ? former : dead);
 
-    /// <summary>Silence after which a node is dead: the setting, or a longer former one that still counts.</summary>
+    /// <summary>
+    /// Time without reports after which a node is dead: the setting, or a longer previous value that still applies.
+    /// </summary>
     public TimeSpan Dead { get; }
 
-    /// <summary>The setting itself. Reports and new leases follow it at once when it is lowered.</summary>
+    /// <summary>The configured dead timeout. Reports and new leases use it immediately when it is lowered.</summary>
     private TimeSpan Set { get; }
 
-    /// <summary>Silence that only this leader notes: two reports are missing.</summary>
+    /// <summary>
+    /// Time without reports, equal to two missed ones, after which the leader suspects a node. This is not recorded.
+    /// </summary>
     public TimeSpan Suspect => 0.4 * Dead;
 
-    /// <summary>Silence after which a node gets nothing new.</summary>
+    /// <summary>Time without reports after which a node gets no new instances.</summary>
     public TimeSpan Unreachable => 0.7 * Dead;
 
     /// <summary>How often a node reports.</summary>
@@ -37,15 +44,15 @@ public sealed record HealthTiming
     public static HealthTiming Of(ClusterState state) => Of(
         TimeSpan.FromMilliseconds(state.Settings.DeadTimeoutMs), TimeSpan.FromMilliseconds(state.Cluster?.FormerDeadTimeoutMs ?? 0));
 
-    /// <param name="deadTimeout">As it is set.</param>
-    /// <param name="former">A longer one that was set before and may still count; zero for none.</param>
+    /// <param name="deadTimeout">The configured value.</param>
+    /// <param name="former">A longer previous value that may still apply, or zero.</param>
     public static HealthTiming Of(TimeSpan deadTimeout, TimeSpan former = default) => new(deadTimeout, former);
 
     private static TimeSpan Part(TimeSpan dead) => 0.8 * dead;
 
     /// <summary>
-    /// How long to wait on a fast clock until a slow one has counted the span for certain. For a lease this is the dead timeout, so death and the end
-    /// of the lease coincide.
+    /// How long a fast clock must wait to be sure that a slow clock has measured the span. For a lease this equals the dead
+    /// timeout, so a node is declared dead when its lease expires.
     /// </summary>
     public static TimeSpan WaitFor(TimeSpan ttl) => ttl * ((1 + Drift) / (1 - Drift));
 }

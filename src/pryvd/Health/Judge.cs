@@ -4,8 +4,8 @@ using Pryvd.Model;
 namespace Pryvd.Health;
 
 /// <summary>
-/// Decides which nodes are silent and which are back (H2, H6). Only what a node itself reports to this leader counts. No node is called silent while
-/// it is more likely that the leader itself hears nothing.
+/// Decides which nodes are unresponsive and which have recovered (H2, H6). Only a node's own reports to this leader count. No
+/// node is marked unresponsive while it is more likely that the leader itself is cut off.
 /// </summary>
 public static class Judge
 {
@@ -16,7 +16,7 @@ public static class Judge
     private const int Share = 5;
 
     /// <param name="self">The leader's own node.</param>
-    /// <param name="applied">What the leader has applied.</param>
+    /// <param name="applied">The leader's applied index.</param>
     public static Judgement Of(ClusterState state, ClusterView view, NodeId self, HealthTiming timing, long applied, TimeSpan now)
     {
         var watched = Watched(state).ToList();
@@ -30,7 +30,10 @@ public static class Judge
         return new Judgement([.. said, .. silent.Select(node => Next(node, SilenceOf(node, state, view, now), timing)).OfType<StateVerdict>()], null);
     }
 
-    /// <summary>Whether the node had the whole state at its last report. Entries committed since the report before do not count: under load a node always lacks some.</summary>
+    /// <summary>
+    /// Whether the node had caught up at its last report. Entries committed since the previous report do not count, because under
+    /// load a node always lacks some.
+    /// </summary>
     public static bool HasCaughtUp(NodeView node, long applied) => Math.Min(applied, node.Due) - node.Applied < Lag;
 
     /// <summary>The nodes that should report.</summary>
@@ -44,7 +47,7 @@ public static class Judge
         _ => Liveness.Alive,
     };
 
-    /// <summary>Whether so many nodes are silent that the network is more likely to blame than they are.</summary>
+    /// <summary>Whether so many nodes are unresponsive that a network failure is more likely than node failures.</summary>
     public static bool AreMany(int silent, int watched) => silent > Math.Max(FewNodes, watched / Share);
 
     /// <summary>Nodes in maintenance may be off, and nodes that join for the first time are handled elsewhere.</summary>
@@ -52,7 +55,9 @@ public static class Judge
         node.State is NodeState.Ready or NodeState.Draining or NodeState.Decommissioning or NodeState.Unreachable or NodeState.Dead
         || node is { State: NodeState.Commissioning, Transitions: > 1 };
 
-    /// <summary>A node that stops as planned gets its grace on top, until it reports that it runs.</summary>
+    /// <summary>
+    /// During a planned stop, a node's grace period is subtracted from its silence until it reports that it is running again.
+    /// </summary>
     private static TimeSpan SilenceOf(Node node, ClusterState state, ClusterView view, TimeSpan now) =>
         view.Find(node.Id) is { Stopping: false }
             ? view.OverdueOf(node.Id, now)
@@ -65,28 +70,30 @@ public static class Judge
         && now - known.HeardAt < timing.Suspect
         && HasCaughtUp(known, applied);
 
-    /// <summary>Whether the node said that its machine shuts down. This holds whatever the leader hears from others.</summary>
+    /// <summary>
+    /// Whether the node reported that its machine is shutting down. This applies even while verdicts are paused.
+    /// </summary>
     private static bool IsEnding(Node node, ClusterView view) => node.State != NodeState.Dead && view.Find(node.Id) is { MachineEnds: true };
 
     private static StateVerdict End(Node node) => new(node, node.State == NodeState.Unreachable ? NodeState.Dead : NodeState.Unreachable, "its machine goes down");
 
-    /// <summary>A node that is back returns to its former state, such as draining.</summary>
+    /// <summary>A recovered node returns to its previous state, such as draining.</summary>
     private static StateVerdict Back(Node node) => new(node, node.Returning, "it reports again");
 
     private static string? Pause(int watched, List<Node> silent, ClusterView view, NodeId self, HealthTiming timing, TimeSpan now)
     {
         if (now - view.ListeningSince < timing.Dead)
         {
-            return string.Create(CultureInfo.InvariantCulture, $"this leader has listened for {Seconds(now - view.ListeningSince)} s; it calls no node silent before {Seconds(timing.Dead)} s");
+            return string.Create(CultureInfo.InvariantCulture, $"this leader has received reports for {Seconds(now - view.ListeningSince)} s; it marks no node as unresponsive before {Seconds(timing.Dead)} s");
         }
 
         if (view.Find(self) is null || view.SilenceOf(self, now) >= timing.Suspect)
         {
-            return "this leader misses the reports of its own node, so it calls no node silent; look for the agent in its log";
+            return "this leader gets no reports from its own node, so it marks no node as unresponsive; check its log for agent errors";
         }
 
         return AreMany(silent.Count, watched)
-            ? $"{silent.Count} of {watched} nodes fell silent at once, so this leader suspects its own network and calls no node dead until they are heard again; check the network of node {self}, or put nodes that are off into maintenance"
+            ? $"{silent.Count} of {watched} nodes stopped reporting at once, so this leader suspects its own network and marks no node as dead until they report again; check the network of node {self}, or put nodes that are off into maintenance"
             : null;
     }
 
@@ -103,11 +110,11 @@ public static class Judge
 /// <summary>A node's next state, and why.</summary>
 public sealed record StateVerdict(Node Node, NodeState To, string Cause);
 
-/// <summary>All verdicts at a moment.</summary>
-/// <param name="Paused">Why no node is called silent now; null when verdicts are not paused.</param>
+/// <summary>All verdicts of one evaluation.</summary>
+/// <param name="Paused">Why no node is currently marked unresponsive, or null if verdicts are not paused.</param>
 public sealed record Judgement(IReadOnlyList<StateVerdict> Verdicts, string? Paused);
 
-/// <summary>How the leader judges a node's silence.</summary>
+/// <summary>The leader's assessment of a node, by the time since its last report.</summary>
 public enum Liveness
 {
     Alive,

@@ -4,14 +4,14 @@ using Pryvd.Model.Components;
 namespace Pryvd.Health;
 
 /// <summary>
-/// The leases that this leader granted (invariant 7, H4). An instance is not given away while its lease may be valid. The leases of former leaders
-/// are unknown here. They have all ended once this leader has led for as long as a lease can last.
+/// The leases that this leader has granted (invariant 7, H4). An instance is not reassigned while its lease may be valid. Leases
+/// granted by previous leaders are unknown, but all have expired once this leader has led for the maximum lease duration.
 /// </summary>
 public sealed record LeaseBook
 {
     private LeaseBook(TimeSpan ledSince) => LedSince = ledSince;
 
-    /// <summary>When this leader had committed an entry of its own.</summary>
+    /// <summary>When this leader committed its first entry.</summary>
     public TimeSpan LedSince { get; }
 
     private ImmutableDictionary<InstanceId, Lease> Leases { get; init; } = ImmutableDictionary<InstanceId, Lease>.Empty;
@@ -22,7 +22,9 @@ public sealed record LeaseBook
 
     public int Count => Leases.Count;
 
-    /// <summary>A grant for a report that came in at <paramref name="receivedAt"/>. No grant makes a lease shorter.</summary>
+    /// <summary>
+    /// Grants a lease for a report that arrived at <paramref name="receivedAt"/>. A grant never shortens a lease.
+    /// </summary>
     public LeaseBook Grant(Claim claim, NodeReport report, TimeSpan receivedAt, TimeSpan ttl)
     {
         var until = receivedAt + HealthTiming.WaitFor(ttl);
@@ -32,8 +34,8 @@ public sealed record LeaseBook
     }
 
     /// <summary>
-    /// Shortens leases as their holders allow: after a planned stop a holder reports for how long its runs can still go on. Only a later report of
-    /// the same run of the daemon counts, and only one that was sent after the last grant arrived.
+    /// Shortens leases to the remaining time that their holders report after a planned stop. Only a later report from the same
+    /// run of the daemon counts, and only one that was sent after the last grant arrived.
     /// </summary>
     public LeaseBook Hold(NodeReport report, TimeSpan receivedAt)
     {
@@ -59,22 +61,23 @@ public sealed record LeaseBook
     }
 
     /// <summary>Whether no node can still run the instance under a lease.</summary>
-    /// <param name="grace">The grace of its node. A former leader may have lengthened the lease by it.</param>
-    /// <param name="freshAsOf">The state behind the decision includes everything that was committed before this moment.</param>
+    /// <param name="grace">The grace period of the instance's node. A previous leader may have extended the lease by it.</param>
+    /// <param name="freshAsOf">The state used for the decision includes everything that was committed before this time.</param>
     public bool HasEnded(InstanceId instance, HealthTiming timing, TimeSpan grace, TimeSpan freshAsOf) =>
         freshAsOf >= LedSince + HealthTiming.WaitFor(timing.LongestLease + grace) && (Find(instance) is not { } lease || freshAsOf >= lease.Until);
 
-    /// <summary>Removes leases that have ended.</summary>
+    /// <summary>Removes expired leases.</summary>
     public LeaseBook Prune(TimeSpan freshAsOf) =>
         this with { Leases = Leases.RemoveRange(Leases.Where(item => item.Value.Until <= freshAsOf).Select(item => item.Key)) };
 }
 
-/// <summary>A lease in the leader's book.</summary>
+/// <summary>A lease that this leader has granted.</summary>
 /// <param name="Run">The run of the daemon to which it was last granted.</param>
 /// <param name="Sequence">The report for which it was last granted.</param>
-/// <param name="Until">When the leader considers it ended, on its own clock.</param>
+/// <param name="Until">When the leader considers it expired, on its own clock.</param>
 public sealed record Lease(long Generation, string Run, long Sequence, TimeSpan Until);
 
-/// <summary>A node holds a leased instance, or asks to start it.</summary>
-/// <param name="Held">How long the instance can still run by earlier grants, from when the report was sent; null when the node cannot tell.</param>
+/// <summary>A node's claim that it runs a leased instance, or wants to start it.</summary>
+/// <param name="Held">How long the instance can still run under earlier grants, from when the report was sent. Null if the node
+/// does not know.</param>
 public sealed record Claim(InstanceId Instance, long Generation, TimeSpan? Held = null);

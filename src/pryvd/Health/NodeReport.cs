@@ -10,15 +10,15 @@ public sealed record NodeReport
 {
     public required NodeId Node { get; init; }
 
-    /// <summary>Different after each start of the daemon.</summary>
+    /// <summary>Identifies the daemon process. It changes with each start.</summary>
     public required string Run { get; init; }
 
-    /// <summary>Grows with each report of that run.</summary>
+    /// <summary>Increases with each report of the same daemon process.</summary>
     public required long Sequence { get; init; }
 
     public required NodeCapacity Capacity { get; init; }
 
-    /// <summary>0 (give me nothing) to 100.</summary>
+    /// <summary>Placement score from 0 (no new instances) to 100.</summary>
     public required int Score { get; init; }
 
     /// <summary>Tags that plugins reported (O7).</summary>
@@ -27,7 +27,7 @@ public sealed record NodeReport
     /// <summary>Instances whose state differs from the recorded one, as far as the node knows.</summary>
     public IReadOnlyList<InstanceId> Differing { get; init; } = [];
 
-    /// <summary>Whether there may be more of them than the report names.</summary>
+    /// <summary>Whether the list of differing instances may be incomplete.</summary>
     public bool IsPartial { get; init; }
 
     public IReadOnlyList<Claim> Claims { get; init; } = [];
@@ -37,21 +37,21 @@ public sealed record NodeReport
     /// <summary>The node has applied everything up to this index.</summary>
     public required long Applied { get; init; }
 
-    /// <summary>Its daemon is about to be stopped as planned.</summary>
+    /// <summary>The daemon is about to stop as planned.</summary>
     public bool Stopping { get; init; }
 
-    /// <summary>How the work stands that jobs want of it.</summary>
+    /// <summary>Progress of the work that jobs have assigned to the node.</summary>
     public IReadOnlyList<WorkResult> Work { get; init; } = [];
 
-    /// <summary>Of copies of instances that can say how far they are.</summary>
+    /// <summary>Replication positions of the instance copies that report one.</summary>
     public ImmutableDictionary<InstanceId, Position> Positions { get; init; } = ImmutableDictionary<InstanceId, Position>.Empty;
 
     public ImmutableDictionary<InstanceId, Restarts> Restarts { get; init; } = ImmutableDictionary<InstanceId, Restarts>.Empty;
 
-    /// <summary>Standbys that it keeps.</summary>
+    /// <summary>The standbys that the node keeps.</summary>
     public ImmutableDictionary<InstanceId, StandbyCopy> Standbys { get; init; } = ImmutableDictionary<InstanceId, StandbyCopy>.Empty;
 
-    /// <summary>Its machine shuts down: its instances end, and this run of the daemon starts no more.</summary>
+    /// <summary>The machine is shutting down: its instances stop, and this daemon process starts no new ones.</summary>
     public bool MachineEnds { get; init; }
 }
 

@@ -10,7 +10,7 @@ public sealed record NodeView
 {
     private static readonly TimeSpan OldAfter = TimeSpan.FromSeconds(30);
 
-    /// <summary>When that report came in.</summary>
+    /// <summary>When the report arrived.</summary>
     public required TimeSpan HeardAt { get; init; }
 
     public required string Run { get; init; }
@@ -36,10 +36,10 @@ public sealed record NodeView
 
     public required long Applied { get; init; }
 
-    /// <summary>What the leader had applied when this report came in.</summary>
+    /// <summary>The leader's applied index when this report arrived.</summary>
     public long LeaderApplied { get; init; } = long.MaxValue;
 
-    /// <summary>And when the one before it did: nobody can have more.</summary>
+    /// <summary>The leader's applied index when the previous report arrived. The node cannot be expected to have more.</summary>
     public long Due { get; init; } = long.MaxValue;
 
     public required bool Stopping { get; init; }
@@ -54,18 +54,20 @@ public sealed record NodeView
 
     public ImmutableDictionary<InstanceId, StandbyCopy> Standbys { get; init; } = ImmutableDictionary<InstanceId, StandbyCopy>.Empty;
 
-    /// <summary>Those of the report before. What one copy says now is compared with what another had then, so that the order of reports does not matter.</summary>
+    /// <summary>
+    /// The positions in the previous report. A copy's current position is compared with another copy's previous one, so that the
+    /// order of reports does not matter.
+    /// </summary>
     public ImmutableDictionary<InstanceId, Position> FormerPositions { get; init; } = ImmutableDictionary<InstanceId, Position>.Empty;
 
-    /// <summary>How far copies were half a minute to a minute ago; null before that is known.</summary>
+    /// <summary>The positions 30 to 60 seconds ago, or null if not known yet.</summary>
     public ImmutableDictionary<InstanceId, Position>? OldPositions { get; init; }
 
-    /// <summary>What becomes <see cref="OldPositions"/> next.</summary>
+    /// <summary>The sample that becomes <see cref="OldPositions"/> next.</summary>
     private (TimeSpan At, ImmutableDictionary<InstanceId, Position> Positions) Aging { get; init; }
 
-    /// <param name="report">What the node says now.</param>
-    /// <param name="known">Its view before.</param>
-    /// <param name="now">When the report came in.</param>
+    /// <param name="known">The node's view before this report.</param>
+    /// <param name="now">When the report arrived.</param>
     public static NodeView Of(NodeReport report, NodeView? known, TimeSpan now) => WithOld(known, now, new()
     {
         HeardAt = now,
@@ -89,11 +91,24 @@ public sealed record NodeView
         FormerPositions = known?.Positions ?? report.Positions,
     });
 
-    private static NodeView WithOld(NodeView? known, TimeSpan now, NodeView next) => known is null ? next with { Aging = (now, next.Positions) }
-        : now - known.Aging.At < OldAfter ? next with { OldPositions = known.OldPositions, Aging = known.Aging }
-        : next with { OldPositions = known.Aging.Positions, Aging = (now, next.Positions) };
+    private static NodeView WithOld(NodeView? known, TimeSpan now, NodeView next)
+    {
+        if (known is null)
+        {
+            return next with { Aging = (now, next.Positions) };
+        }
 
-    /// <summary>Whether two reports say the same, apart from values that always change. Of the score it only matters whether it is zero.</summary>
+        if (now - known.Aging.At < OldAfter)
+        {
+            return next with { OldPositions = known.OldPositions, Aging = known.Aging };
+        }
+
+        return next with { OldPositions = known.Aging.Positions, Aging = (now, next.Positions) };
+    }
+
+    /// <summary>
+    /// Whether two reports are equivalent, ignoring values that always change. For the score, only zero or non-zero matters.
+    /// </summary>
     public bool SaysAlike(NodeView other) =>
         Capacity == other.Capacity && Score > 0 == other.Score > 0 && Tags.Equals(other.Tags)
         && Stopping == other.Stopping && MachineEnds == other.MachineEnds && Differing.SetEquals(other.Differing) && Claimed.SetEquals(other.Claimed)

@@ -4,39 +4,40 @@ using Pryvd.Model.Copies;
 
 namespace Pryvd.Health;
 
-/// <summary>Which dead nodes are gone for good, by the policy <c>pryvd.retire_after_minutes</c> (M10), and what speaks against retiring one.</summary>
+/// <summary>
+/// Decides which dead nodes are removed permanently under the policy <c>pryvd.retire_after_minutes</c> (M10), and what prevents
+/// retiring one.
+/// </summary>
 public static class Retirement
 {
     /// <summary>
-    /// However long a node was dead by the cluster's time, this leader must have missed it for so long itself: clocks jump when all machines of a site
-    /// were suspended.
+    /// However long a node has been dead by the cluster time, this leader must itself have missed it for this long, because
+    /// clocks jump when all machines of a site were suspended.
     /// </summary>
     private static readonly TimeSpan LeastMissed = TimeSpan.FromMinutes(10);
 
     /// <param name="afterMinutes">The policy; 0 for never.</param>
-    /// <param name="dead">For how long the node was dead, by the cluster's time.</param>
-    /// <param name="missed">For how long this leader has heard nothing of it.</param>
+    /// <param name="dead">How long the node has been dead, by the cluster time.</param>
+    /// <param name="missed">How long this leader has had no report from the node.</param>
     public static bool IsDue(int afterMinutes, TimeSpan dead, TimeSpan missed)
     {
         var after = TimeSpan.FromMinutes(afterMinutes);
         return afterMinutes > 0 && missed >= (after < LeastMissed ? after : LeastMissed) && (dead > missed ? dead : missed) >= after;
     }
 
-    /// <summary>Why the node is not retired; null when nothing speaks against it.</summary>
-    /// <param name="state">The cluster.</param>
-    /// <param name="node">A dead node.</param>
-    /// <param name="votes">Whether its member still votes: no other could take its place.</param>
+    /// <summary>Returns why the dead node cannot be retired, or null if it can.</summary>
+    /// <param name="votes">Whether its member is still a voter, because no other node could replace it.</param>
     public static string? Obstacle(ClusterState state, Node node, bool votes)
     {
         var watched = Judge.Watched(state).ToList();
         if (Judge.AreMany(watched.Count(other => other.IsSilent), watched.Count))
         {
-            return "too many nodes are silent: the fault may be the network's. Decommission those that are gone";
+            return "too many nodes are unresponsive, which may be a network failure. Decommission those that are gone";
         }
 
         if (votes)
         {
-            return "it votes, and no other node has taken its place. Add a node, or decommission this one";
+            return "it is a voter, and no other node has replaced it. Add a node, or decommission this one";
         }
 
         var homes = state.Running.Assignments.On(node.Id).Where(item => item is { HomeMade: true, Spec: { KeepsData: true, OnEachNode: false }, Role: not InstanceRole.Follower }).Select(item => item.Instance)

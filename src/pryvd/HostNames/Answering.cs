@@ -1,11 +1,10 @@
 namespace Pryvd.HostNames;
 
-/// <summary>What is answered to a question.</summary>
+/// <summary>Builds the reply to a DNS query.</summary>
 internal static class Answering
 {
-    /// <param name="query">A right one.</param>
-    /// <param name="table">Null while the node knows nothing of a cluster.</param>
-    /// <param name="serial">Grows with each change of the table.</param>
+    /// <param name="table">Null while the node is not in a cluster.</param>
+    /// <param name="serial">Increases with each change of the table.</param>
     public static DnsReply Of(DnsQuery query, NameTable? table, uint serial)
     {
         if (query.Problem != DnsResult.Ok)
@@ -31,7 +30,7 @@ internal static class Answering
 
         DnsRecord[] answers = query.Type == DnsType.Soa && query.Name == zone ? [authority] : [.. Records(query, entry)];
 
-        // Askers take the first one; so they spread over all.
+        // Clients use the first record, so shuffling spreads the load.
         Random.Shared.Shuffle(answers);
         var targets = query.Type == DnsType.Srv ? entry.Services.Select(service => service.Target).Distinct() : [];
         return new DnsReply(DnsResult.Ok, true, answers, answers.Length > 0 ? [] : [authority], [.. targets.SelectMany(target => Addresses(target, table.Find(target)))]);

@@ -3,11 +3,12 @@ using System.Text;
 
 namespace Pryvd.HostNames;
 
-/// <summary>A question as it came in (RFC 1035, RFC 6891).</summary>
-/// <param name="Head">Header and question, which the reply repeats byte by byte: askers check their own spelling of the name.</param>
-/// <param name="Name">In lower case, without the last dot.</param>
-/// <param name="Problem">What is wrong with the question itself; then all else may be empty.</param>
-/// <param name="EdnsSize">What the asker takes over UDP; null when it does not say so.</param>
+/// <summary>A received DNS query (RFC 1035, RFC 6891).</summary>
+/// <param name="Head">Header and question, which the reply repeats byte for byte, because clients check their own spelling of the
+/// name.</param>
+/// <param name="Name">In lower case, without the trailing dot.</param>
+/// <param name="Problem">The error code if the query is invalid. All other fields may then be empty.</param>
+/// <param name="EdnsSize">The client's maximum UDP payload size, or null if it does not use EDNS.</param>
 internal sealed record DnsQuery(ReadOnlyMemory<byte> Head, string Name, DnsType Type, DnsResult Problem, int? EdnsSize)
 {
     public const int HeaderBytes = 12;
@@ -17,7 +18,7 @@ internal sealed record DnsQuery(ReadOnlyMemory<byte> Head, string Name, DnsType 
     private const ushort Internet = 1;
     private const ushort AnyClass = 255;
 
-    /// <returns>Null for what gets no answer: it is too short to have a number, or is an answer itself.</returns>
+    /// <returns>Null if the message gets no reply, because it is too short to have an id or is itself a reply.</returns>
     public static DnsQuery? Parse(ReadOnlyMemory<byte> message)
     {
         var bytes = message.Span;
@@ -45,13 +46,18 @@ internal sealed record DnsQuery(ReadOnlyMemory<byte> Head, string Name, DnsType 
             return Wrong(header, DnsResult.FormatError);
         }
 
-        var problem = version > 0 ? DnsResult.BadVersion : kind is Internet or AnyClass ? DnsResult.Ok : DnsResult.Refused;
+        var problem = DnsResult.BadVersion;
+        if (version <= 0)
+        {
+            problem = kind is Internet or AnyClass ? DnsResult.Ok : DnsResult.Refused;
+        }
+
         return new DnsQuery(head, name, type, problem, size);
     }
 
     private static DnsQuery Wrong(ReadOnlyMemory<byte> header, DnsResult problem) => new(header, "", 0, problem, null);
 
-    /// <summary>Nothing stands before a question that a name could point to, so a pointer is a mistake.</summary>
+    /// <summary>Compression pointers are invalid here, because no name precedes the question.</summary>
     private static string? ReadName(ReadOnlySpan<byte> bytes, ref int at)
     {
         var name = new StringBuilder();
@@ -76,7 +82,7 @@ internal sealed record DnsQuery(ReadOnlyMemory<byte> Head, string Name, DnsType 
         return null;
     }
 
-    /// <summary>What follows the question: of interest is only what the asker can do.</summary>
+    /// <summary>Reads the records after the question. Only the client's EDNS record is of interest.</summary>
     private static bool TryReadRest(ReadOnlySpan<byte> bytes, int at, out int? size, out int version)
     {
         (size, version) = (null, 0);

@@ -5,24 +5,24 @@ using System.Text;
 
 namespace Pryvd.HostNames;
 
-/// <summary>What is known of a name, in the order in which it stands in a reply.</summary>
+/// <summary>A DNS reply, with its sections in wire order.</summary>
 /// <param name="IsOurs">Whether the name is in a zone of this server.</param>
-/// <param name="Denial">When there is no answer: says for how long that can be relied on.</param>
-/// <param name="Additional">What the asker would ask next; left out where there is no room.</param>
+/// <param name="Denial">The authority section of a negative answer, which says how long it may be cached.</param>
+/// <param name="Additional">Records that the client would ask for next. Omitted if they do not fit.</param>
 internal sealed record DnsReply(DnsResult Result, bool IsOurs, IReadOnlyList<DnsRecord> Answers, IReadOnlyList<DnsRecord> Denial, IReadOnlyList<DnsRecord> Additional)
 {
-    /// <summary>Larger datagrams are split on their way, and get lost.</summary>
+    /// <summary>Larger datagrams are fragmented in transit and often get lost.</summary>
     public const int LargestDatagram = 1232;
 
     private const int SmallestLimit = 512;
 
     public static DnsReply Of(DnsResult result) => new(result, false, [], [], []);
 
-    /// <summary>What a datagram for the asker may hold.</summary>
+    /// <summary>Returns the maximum size of a UDP reply to this query.</summary>
     public static int LimitOf(DnsQuery query) => Math.Clamp(query.EdnsSize ?? SmallestLimit, SmallestLimit, LargestDatagram);
 
-    /// <param name="query">Which is answered.</param>
-    /// <param name="limit">Most bytes. An answer that is longer is left out as a whole, and the asker is told to ask over TCP.</param>
+    /// <param name="limit">Maximum size in bytes. If the answer is longer, it is omitted entirely and the client is told to retry
+    /// over TCP.</param>
     public ReadOnlyMemory<byte> Write(DnsQuery query, int limit)
     {
         var whole = Write(query, Answers, Denial, Additional, isCut: false);
@@ -56,11 +56,11 @@ internal sealed record DnsReply(DnsResult Result, bool IsOurs, IReadOnlyList<Dns
     }
 }
 
-/// <param name="Owner">Its name.</param>
-/// <param name="Data">As the wire has it.</param>
+/// <param name="Owner">The record's name.</param>
+/// <param name="Data">The record data in wire format.</param>
 internal sealed record DnsRecord(string Owner, DnsType Type, byte[] Data)
 {
-    /// <summary>An instance leaves the routes a second before it is told to stop.</summary>
+    /// <summary>One second, because an instance leaves the routes one second before it is told to stop.</summary>
     public const int SecondsToLive = 1;
 
     private static readonly byte[] Question = [0xC0, DnsQuery.HeaderBytes];
@@ -68,15 +68,15 @@ internal sealed record DnsRecord(string Owner, DnsType Type, byte[] Data)
     public static DnsRecord Of(string owner, IPAddress address) =>
         new(owner, address.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork ? DnsType.A : DnsType.Aaaa, address.GetAddressBytes());
 
-    /// <summary>The wire has a text in pieces of up to 255 bytes.</summary>
+    /// <summary>A TXT record is encoded in chunks of up to 255 bytes.</summary>
     public static DnsRecord Of(string owner, string text) =>
         new(owner, DnsType.Txt, [.. Encoding.UTF8.GetBytes(text).Chunk(byte.MaxValue).DefaultIfEmpty([]).SelectMany(piece => (byte[])[(byte)piece.Length, .. piece])]);
 
-    /// <summary>All targets are equally good.</summary>
+    /// <summary>All targets have the same priority and weight.</summary>
     public static DnsRecord Service(string owner, string target, int port) => new(owner, DnsType.Srv, [0, 0, 0, 0, (byte)(port >> 8), (byte)port, .. NameBytes(target)]);
 
-    /// <param name="zone">Its name.</param>
-    /// <param name="serial">Grows with each change.</param>
+    /// <summary>Creates the zone's SOA record.</summary>
+    /// <param name="serial">Increases with each change.</param>
     public static DnsRecord Authority(string zone, uint serial)
     {
         var numbers = new byte[20];

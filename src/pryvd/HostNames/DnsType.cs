@@ -1,6 +1,6 @@
 namespace Pryvd.HostNames;
 
-/// <summary>Types of records that are known here; others are asked for, too, and there are none.</summary>
+/// <summary>The supported record types. Queries for other types get an empty answer.</summary>
 internal enum DnsType : ushort
 {
     A = 1,
@@ -9,12 +9,12 @@ internal enum DnsType : ushort
     Aaaa = 28,
     Srv = 33,
 
-    /// <summary>Not a record: what the asker can do (EDNS).</summary>
+    /// <summary>A pseudo record with the client's capabilities (EDNS).</summary>
     Opt = 41,
     Any = 255,
 }
 
-/// <summary>How a reply says that it went; the last one needs EDNS.</summary>
+/// <summary>DNS response codes. BadVersion requires EDNS.</summary>
 internal enum DnsResult
 {
     Ok = 0,

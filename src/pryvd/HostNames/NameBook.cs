@@ -6,13 +6,15 @@ using Pryvd.Model;
 
 namespace Pryvd.HostNames;
 
-/// <summary>The table of names as of now. It is made anew when somebody asks after a change, so nobody who does not ask pays for it.</summary>
+/// <summary>
+/// Caches the current name table. It is rebuilt on the first query after a change, so it costs nothing if DNS is not used.
+/// </summary>
 internal sealed class NameBook(NodeHost host) : IDisposable
 {
-    /// <summary>While much changes; askers keep an answer for longer than that.</summary>
+    /// <summary>Limits rebuilds while the state changes rapidly. Clients cache answers for longer than this anyway.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Nodes whose address is a name are looked up so often.</summary>
+    /// <summary>How often node addresses that are host names are resolved again.</summary>
     private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
@@ -20,8 +22,8 @@ internal sealed class NameBook(NodeHost host) : IDisposable
     private readonly Dictionary<string, (IPAddress[] Found, long At)> _names = new(StringComparer.Ordinal);
     private volatile Page? _page;
 
-    /// <summary>Null while the node is in no cluster.</summary>
-    /// <exception cref="Store.StoreException">The state cannot be read any more.</exception>
+    /// <summary>Returns null while the node is not in a cluster.</summary>
+    /// <exception cref="Store.StoreException">The state can no longer be read.</exception>
     public async ValueTask<(NameTable Table, uint Serial)?> ReadAsync()
     {
         if (host.Session is not { } session)
@@ -65,7 +67,7 @@ internal sealed class NameBook(NodeHost host) : IDisposable
         return found.ToDictionary(item => item.name, item => item.Item2, StringComparer.Ordinal);
     }
 
-    /// <summary>A name that cannot be looked up now has the addresses that it had.</summary>
+    /// <summary>If the lookup fails, the name keeps its previous addresses.</summary>
     private async Task<IPAddress[]> AddressAsync(string name)
     {
         if (IPAddress.TryParse(name, out var address))

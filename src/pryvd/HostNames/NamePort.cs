@@ -15,7 +15,7 @@ internal sealed class NamePort : IAsyncDisposable
     private const int MostQuestions = 1_000;
     public const int LargestQuestion = 4_096;
 
-    /// <summary>An asker that says nothing for so long is cut off.</summary>
+    /// <summary>A client that is idle for this long is disconnected.</summary>
     private static readonly TimeSpan Idle = TimeSpan.FromSeconds(10);
 
     private readonly NameBook _book;
@@ -71,7 +71,7 @@ internal sealed class NamePort : IAsyncDisposable
             }
             catch (Exception failure) when (failure is SocketException or OperationCanceledException)
             {
-                // Too many open files, say: the next one may go well.
+                // The error may be transient, such as too many open files, so retry.
                 await Task.WhenAny(Task.Delay(TimeSpan.FromMilliseconds(100), _stop.Token)).ConfigureAwait(false);
             }
         }
@@ -100,7 +100,7 @@ internal sealed class NamePort : IAsyncDisposable
         }
         catch (Exception failure) when (failure is SocketException or ObjectDisposedException)
         {
-            // The asker cannot be reached, and asks again if it needs to.
+            // The client is unreachable, and will retry if it needs to.
         }
         finally
         {
@@ -157,7 +157,7 @@ internal sealed class NamePort : IAsyncDisposable
         }
         catch (Exception end) when (end is IOException or OperationCanceledException or EndOfStreamException)
         {
-            // The asker is done, gone or silent.
+            // The client has finished, disconnected or timed out.
         }
     }
 }

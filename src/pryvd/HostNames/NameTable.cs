@@ -6,10 +6,12 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.HostNames;
 
-/// <summary>All names that routes make, as of one state. Each host name of a route is a zone of its own.</summary>
+/// <summary>
+/// All DNS names that the routes define, for one snapshot of the state. Each host name of a route is its own zone.
+/// </summary>
 internal sealed class NameTable
 {
-    /// <summary>The wire takes no longer ones.</summary>
+    /// <summary>Limits of the DNS wire format.</summary>
     private const int LongestName = 253;
     private const int LongestLabel = 63;
 
@@ -17,17 +19,19 @@ internal sealed class NameTable
     private readonly FrozenSet<string> _zones;
     private readonly FrozenDictionary<string, Entry> _names;
 
-    /// <summary>Names below which others are. They exist, with nothing to say (RFC 8020): a resolver that is denied one asks for none below it.</summary>
+    /// <summary>
+    /// Names that have other names below them. They exist but have no records (RFC 8020), because a resolver that gets NXDOMAIN
+    /// for a name asks for none below it.
+    /// </summary>
     private readonly FrozenSet<string> _between;
 
-    /// <summary>Where each user has a name: the component, by the pattern.</summary>
+    /// <summary>Maps each per-user host pattern to its component.</summary>
     private readonly Dictionary<string, string> _components = new(StringComparer.Ordinal);
     private readonly Dictionary<InstanceId, Entry> _homes = [];
     private readonly Func<string, string, InstanceId?> _homeOf;
 
-    /// <param name="state">Of the cluster.</param>
-    /// <param name="addresses">Those of each node, by its host.</param>
-    /// <param name="homeOf">The instance of a user, by component and key.</param>
+    /// <param name="addresses">The addresses of each node, by its host.</param>
+    /// <param name="homeOf">Returns a user's instance, by component and user key.</param>
     public NameTable(ClusterState state, IReadOnlyDictionary<string, IPAddress[]> addresses, Func<string, string, InstanceId?> homeOf)
     {
         _homeOf = homeOf;
@@ -46,7 +50,8 @@ internal sealed class NameTable
 
             if (HostPattern.IsOfUsers(route.Host))
             {
-                // What runs keeps its names also when its component has others now.
+                // Prefer the component of the running instances, which keep their names even if the component now declares
+                // others.
                 if ((route.AllTargets.Select(target => target.Instance.Component).FirstOrDefault() ?? OwnerOf(state, route.Host)) is { } component)
                 {
                     _components[host] = component;
@@ -68,15 +73,17 @@ internal sealed class NameTable
     private static string? OwnerOf(ClusterState state, string host) =>
         state.Running.Components.Values.FirstOrDefault(component => component.Spec.Routes.Any(route => route.Host == host))?.Name;
 
-    /// <summary>Variables that are answered as texts, by the name that is asked for: certificate authorities look for them.</summary>
+    /// <summary>
+    /// Prefix of the variables that are served as TXT records under the rest of their key. Certificate authorities query these.
+    /// </summary>
     private const string TextPrefix = "dns_txt.";
 
     private static string NameOf(ExtraVar item) => item.Name.Key[TextPrefix.Length..].ToLowerInvariant();
 
-    /// <summary>Each line is one: an authority asks for two at a time when a certificate is for a name and for all below it.</summary>
+    /// <summary>Each line is one record, because a certificate for both a name and its wildcard needs two at once.</summary>
     private static IEnumerable<string> TextsOf(string json) => ExtraVar.Bare(json).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
-    /// <summary>The zone that a name is in: the longest one; null when this server knows nothing of it.</summary>
+    /// <summary>Returns the longest zone that contains the name, or null if this server has none.</summary>
     public string? ZoneOf(string name)
     {
         for (var rest = name; ; rest = rest[(rest.IndexOf('.', StringComparison.Ordinal) + 1)..])
@@ -97,12 +104,29 @@ internal sealed class NameTable
     public Entry? Find(string name) => _names.GetValueOrDefault(name) ?? HostPattern.Above(name).Select(pattern => Below(name, pattern)).FirstOrDefault(entry => entry is not null)
         ?? (_between.Contains(name) ? new Entry() : null);
 
-    /// <summary>The name of a user leads to where that user lives, and to nowhere while nothing serves there. There is none of anybody else.</summary>
-    private Entry? Below(string name, string pattern) => !_components.TryGetValue(pattern, out var component) ? _names.GetValueOrDefault(pattern)
-        : _homeOf(component, UserName.KeyOf(name[..^(pattern.Length - 1)])) is { } home ? _homes.GetValueOrDefault(home) ?? new Entry()
-        : null;
+    /// <summary>
+    /// A user's name resolves to the user's home instance, or to no address while that is not serving. Names of unknown users do
+    /// not exist.
+    /// </summary>
+    private Entry? Below(string name, string pattern)
+    {
+        if (!_components.TryGetValue(pattern, out var component))
+        {
+            return _names.GetValueOrDefault(pattern);
+        }
 
-    /// <summary>core.example has addresses and services, _http._tcp.core.example the services of the port http, n1.core.example the addresses of node n1.</summary>
+        if (_homeOf(component, UserName.KeyOf(name[..^(pattern.Length - 1)])) is not { } home)
+        {
+            return null;
+        }
+
+        return _homes.GetValueOrDefault(home) ?? new Entry();
+    }
+
+    /// <summary>
+    /// Adds the records for a target: core.example gets addresses and SRV records, _http._tcp.core.example the SRV records of the
+    /// port http, and n1.core.example the addresses of node n1.
+    /// </summary>
     private void Add(string host, RouteTarget target, ComponentSpec? spec, IPAddress[] addresses)
     {
         var node = $"{target.Node}.{host}";
@@ -138,7 +162,7 @@ internal sealed class NameTable
         return entry;
     }
 
-    /// <summary>Both may be empty: the name exists, and nothing healthy is behind it.</summary>
+    /// <summary>The records of a name. If all are empty, the name exists but has no healthy instance.</summary>
     internal sealed class Entry
     {
         public HashSet<IPAddress> Addresses { get; } = [];

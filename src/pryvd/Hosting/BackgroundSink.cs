@@ -8,27 +8,27 @@ using Serilog.Parsing;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// Writes the log on a thread of its own, as much at a time as has come in within a moment, so that a busy node does not pay
-/// a wake-up and a system call for each write it audits. Nobody who logs waits for the output. While it takes less than is logged, entries
-/// that find no room are left out, those for audit and security last; how many are missing stands in the log where they would have stood.
+/// Writes the log in batches on its own thread, so that a busy node does not pay a wake-up and a system call for each audited
+/// write. Callers never wait for the output. If the output cannot keep up, entries are dropped, audit and security entries last,
+/// and the number of dropped entries is logged in their place.
 /// </summary>
 internal sealed class BackgroundSink : ILogEventSink, IDisposable
 {
     private const int MostWaiting = 4 << 20;
 
-    /// <summary>Room that only entries for audit and security may fill up to.</summary>
+    /// <summary>The higher buffer limit that applies to audit and security entries.</summary>
     private const int MostWithAudit = 16 << 20;
 
     private const int KeptRoom = 256 << 10;
 
-    /// <summary>For how long text gathers.</summary>
+    /// <summary>How long entries are collected before they are written.</summary>
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>For how long the end waits for what is left: nobody may be reading any more.</summary>
+    /// <summary>How long Dispose waits for the remaining entries, because the reader of the output may be gone.</summary>
     private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(3);
 
     private static readonly MessageTemplate Missing = new MessageTemplateParser().Parse(
-        "{Missing} entries of the log are missing here, {Audit} of them for audit or security: its output took less than was logged");
+        "{Missing} entries of the log are missing here, {Audit} of them for audit or security: the output could not keep up");
 
     private readonly object _gate = new();
     private readonly ITextFormatter _formatter;
@@ -41,8 +41,7 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
     private DateTimeOffset _missingUntil;
     private bool _stopped;
 
-    /// <param name="formatter">Makes lines.</param>
-    /// <param name="output">Takes whole lines.</param>
+    /// <param name="output">Receives complete lines.</param>
     public BackgroundSink(ITextFormatter formatter, Action<ReadOnlySpan<byte>> output)
     {
         _formatter = formatter;
@@ -51,7 +50,9 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
         _thread = BackgroundThread.Start("log", Run);
     }
 
-    /// <summary>Makes text of an entry at once: as objects, thousands would wait at each collection and be copied.</summary>
+    /// <summary>
+    /// Formats the entry immediately. Otherwise thousands of queued objects would survive each garbage collection and be copied.
+    /// </summary>
     public void Emit(LogEvent logEvent)
     {
         var isAudit = LogText.CategoryOf(logEvent) is LogCategory.Audit or LogCategory.Security;
@@ -74,7 +75,7 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
         }
     }
 
-    /// <summary>Returns when all that was logged is written, or its output took too long.</summary>
+    /// <summary>Waits until all entries are written, or until the flush timeout.</summary>
     public void Dispose()
     {
         lock (_gate)
@@ -86,7 +87,7 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
         _ = _thread.Join(Farewell);
     }
 
-    /// <param name="before">How much waits already.</param>
+    /// <param name="before">The buffer length before this entry.</param>
     private void AddText(LogEvent logEvent, long before)
     {
         try
@@ -96,7 +97,7 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
         }
         catch
         {
-            // Half a line would spoil the next.
+            // Discard the partial line, which would corrupt the next one.
             _text.Flush();
             _waiting.SetLength(before);
             throw;
@@ -112,7 +113,9 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
         }
     }
 
-    /// <summary>All that waits, after a moment for more; false at the end.</summary>
+    /// <summary>
+    /// Takes the buffered text after waiting briefly for more. Returns false once the sink is stopped and drained.
+    /// </summary>
     private bool Take(MemoryStream taken)
     {
         Clear(taken);
@@ -136,7 +139,7 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
         }
     }
 
-    /// <summary>What was left out would have stood behind all that waits.</summary>
+    /// <summary>The notice goes at the end, because entries were dropped only after the buffer had filled.</summary>
     private void AddMissing()
     {
         if (_missing > 0)
@@ -161,7 +164,7 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
         }
         catch (IOException)
         {
-            // Whoever read the log has gone, or its disk is full: the daemon goes on without.
+            // The reader of the log is gone, or its disk is full. The daemon continues without logging.
         }
     }
 }

@@ -1,10 +1,12 @@
 namespace Pryvd.Hosting;
 
-/// <summary>Reads files that people write. Some are not what they seem, so none is read beyond its bound.</summary>
+/// <summary>
+/// Reads user-supplied files with a size limit, because a path may name something unexpectedly large or endless.
+/// </summary>
 internal static class BoundedFile
 {
-    /// <returns>Null when it has more bytes.</returns>
-    /// <exception cref="IOException">It cannot be read.</exception>
+    /// <returns>Null if the file is larger than the limit.</returns>
+    /// <exception cref="IOException">The file cannot be read.</exception>
     public static byte[]? Read(string path, int mostBytes)
     {
         using var stream = File.OpenRead(path);
@@ -13,8 +15,9 @@ internal static class BoundedFile
         return length > mostBytes ? null : bytes[..length];
     }
 
-    /// <summary>The same as text, without the mark with which some editors begin a file.</summary>
-    /// <inheritdoc cref="Read"/>
+    /// <summary>Reads the file as text, without a byte order mark.</summary>
+    /// <returns>Null if the file is larger than the limit.</returns>
+    /// <exception cref="IOException">The file cannot be read.</exception>
     public static string? ReadText(string path, int mostBytes)
     {
         if (Read(path, mostBytes) is not { } bytes)

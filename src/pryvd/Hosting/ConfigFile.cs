@@ -6,12 +6,12 @@ using YamlDotNet.Core.Events;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// Reads the text of pryvd.yaml into settings, without judging values. The file is flat, so it is read event by event:
-/// nothing deeper than a list or a map of texts is ever built.
+/// Parses pryvd.yaml into settings, without validating the values. The file is flat, so it is read event by event, and nothing
+/// deeper than a list or map of strings is ever built.
 /// </summary>
 internal sealed class ConfigFile
 {
-    // Far more than any configuration; the parser takes quadratic time for nesting, so it bounds that, too.
+    // Far more than any real configuration. It also limits nesting, for which the parser takes quadratic time.
     public const int MaxLength = 16 * 1024;
 
     private readonly string _name;
@@ -26,7 +26,6 @@ internal sealed class ConfigFile
     }
 
     /// <param name="name">The file's name, for messages.</param>
-    /// <param name="text">Its content.</param>
     public static (IReadOnlyList<Setting> Settings, IReadOnlyList<ConfigProblem> Problems) Read(string name, string text)
     {
         if (IsEmpty(text))
@@ -52,7 +51,7 @@ internal sealed class ConfigFile
         return (file._settings, file._problems);
     }
 
-    /// <summary>Nothing but comments, as a package installs it: no reason to wake the parser.</summary>
+    /// <summary>Whether the file has only comments, as installed by the package. The parser is then skipped.</summary>
     private static bool IsEmpty(string text) =>
         text.Length <= MaxLength && text.Split('\n').All(line => line.TrimEnd('\r') is "" or ['#', ..]);
 
@@ -72,7 +71,7 @@ internal sealed class ConfigFile
         }
         else if (_parser.Current is not Scalar { Value: "" })
         {
-            Report(_parser.Current!, "the file must hold settings, one 'key: value' a line.");
+            Report(_parser.Current!, "the file must hold settings, one 'key: value' per line.");
         }
     }
 
@@ -118,7 +117,7 @@ internal sealed class ConfigFile
 
         if (_settings.Any(setting => setting.Key == known.Key))
         {
-            Report(key, $"'{known.Key}' stands here for the second time; keep one.");
+            Report(key, $"'{known.Key}' is set for the second time; keep one.");
             return null;
         }
 
@@ -170,7 +169,7 @@ internal sealed class ConfigFile
             return new SettingItem(scalar.Value, Where(scalar.Start));
         }
 
-        Report((ParsingEvent?)scalar ?? _parser.Current!, $"'{key}' has no value here, or one that is no text.");
+        Report((ParsingEvent?)scalar ?? _parser.Current!, $"'{key}' has no value here, or one that is not a string.");
         if (scalar is null)
         {
             _parser.SkipThisAndNestedEvents();
@@ -183,8 +182,8 @@ internal sealed class ConfigFile
     {
         var expected = key.Shape switch
         {
-            SettingShape.List => "a list ('- value' a line)",
-            SettingShape.Map => "names with values ('name: value' a line)",
+            SettingShape.List => "a list (one '- value' per line)",
+            SettingShape.Map => "names with values (one 'name: value' per line)",
             _ => "one value",
         };
         Report(_parser.Current!, $"'{key.Key}' needs {expected}.");

@@ -2,7 +2,9 @@ using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Hosting;
 
-/// <summary>Gathers the settings of all sources and has them judged: flag before variable before file before default.</summary>
+/// <summary>
+/// Merges and validates the settings of all sources. In order of precedence: flag, environment variable, file, default.
+/// </summary>
 public static class DaemonConfiguration
 {
     private const string ConfigVariable = "PRYVD_CONFIG";
@@ -26,7 +28,7 @@ public static class DaemonConfiguration
         return OptionsJudge.Judge(merged, file.Problems, Environment.MachineName);
     }
 
-    /// <summary>What check-config calls: one file as if it were the only source.</summary>
+    /// <summary>Validates one file as if it were the only source. Used by check-config.</summary>
     public static ConfigResult Check(string configFile)
     {
         var (settings, problems) = ReadFile(configFile);
@@ -39,7 +41,7 @@ public static class DaemonConfiguration
         {
             if (BoundedFile.Read(path, MostBytesOfACharacter * ConfigFile.MaxLength) is not { } bytes)
             {
-                return ([], [new ConfigProblem(path, $"the file has more than {ConfigFile.MaxLength} characters, the most that is read.")]);
+                return ([], [new ConfigProblem(path, $"the file has more than {ConfigFile.MaxLength} characters, which is the limit.")]);
             }
 
             var (text, problem) = FileText.Of(bytes);
@@ -51,7 +53,7 @@ public static class DaemonConfiguration
         }
     }
 
-    // A path on the command line is meant from where the command is given.
+    // A path on the command line is relative to the working directory.
     private static Setting? FromFlag(SettingKey key, IReadOnlyDictionary<string, IReadOnlyList<string>> flags) =>
         flags.TryGetValue(key.Key, out var values) && values.Count > 0
             ? new Setting(key.Key, values.Select(value => new SettingItem(Resolve(key, value), key.Flag)).ToList())
@@ -73,12 +75,12 @@ public static class DaemonConfiguration
         key.Shape == SettingShape.Path && value.Length > 0 ? Path.GetFullPath(value) : value;
 }
 
-/// <summary>Either options or all the problems that were found, never both.</summary>
+/// <summary>Either the options or all errors that were found, never both.</summary>
 public sealed record ConfigResult(DaemonOptions? Options, IReadOnlyList<ConfigProblem> Problems);
 
-/// <summary>Something in the configuration that cannot be used.</summary>
+/// <summary>An error in the configuration.</summary>
 /// <param name="Where">File, line and column, or the flag, or the variable.</param>
-/// <param name="Message">What is wrong and what would be right.</param>
+/// <param name="Message">What is wrong and what is expected.</param>
 public sealed record ConfigProblem(string Where, string Message)
 {
     public override string ToString() => $"{Where}: {Message}";

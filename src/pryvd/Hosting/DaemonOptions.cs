@@ -4,7 +4,7 @@ using Serilog.Events;
 
 namespace Pryvd.Hosting;
 
-/// <summary>How one daemon runs on one machine; all else is remembered by the cluster.</summary>
+/// <summary>The local settings of one daemon. All other settings are stored in the cluster.</summary>
 public sealed record DaemonOptions
 {
     public const int DefaultPeerPort = 7411;
@@ -12,12 +12,12 @@ public sealed record DaemonOptions
     public const int DefaultDnsPort = 7453;
     public const int DefaultStatsdPort = 8125;
 
-    /// <summary>The group of a node that was given none.</summary>
+    /// <summary>The group of a node for which none is configured.</summary>
     public const string DefaultGroup = "default";
     public const string DefaultConfigFile = "/etc/pryvd/pryvd.yaml";
     public const string DefaultSocket = "/run/pryvd/pryvd.sock";
 
-    /// <summary>The state of this node.</summary>
+    /// <summary>The folder with this node's state.</summary>
     public required string DataDir { get; init; }
 
     /// <summary>Keys and certificates; identity/ in the data folder unless set.</summary>
@@ -25,13 +25,13 @@ public sealed record DaemonOptions
 
     public required string Socket { get; init; }
 
-    /// <summary>Whose members may use the socket; null for pryvd where that group exists.</summary>
+    /// <summary>The group whose members may use the socket. Null means the group pryvd, if it exists.</summary>
     public required string? SocketGroup { get; init; }
 
     /// <summary>Where the peer port is bound.</summary>
     public required IPEndPoint Listen { get; init; }
 
-    /// <summary>Where peers reach this node; null to find it out.</summary>
+    /// <summary>The address at which peers reach this node, or null to detect it.</summary>
     public required HostAndPort? Advertise { get; init; }
 
     public required string Name { get; init; }
@@ -42,51 +42,54 @@ public sealed record DaemonOptions
 
     public required IReadOnlyDictionary<string, string> Tags { get; init; }
 
-    /// <summary>What the node is there for; in the cluster they are tags.</summary>
+    /// <summary>The node's duties. They are reported to the cluster as tags.</summary>
     public IReadOnlyList<Duty> Duties { get; init; } = Model.Duties.Usual;
 
-    /// <summary>All that the node says of itself.</summary>
+    /// <summary>All tags that the node reports, including its duties.</summary>
     public TagSet ReportedTags => TagSet.From(Tags.Concat(Model.Duties.TagsOf(Duties)));
 
     public required LogEventLevel LogLevel { get; init; }
 
     public required LogFormat LogFormat { get; init; }
 
-    /// <summary>Members of a cluster to join by itself, for images; empty when a person joins it.</summary>
+    /// <summary>Members of a cluster to join automatically, for machine images. Empty if an operator joins the node.</summary>
     public required IReadOnlyList<HostAndPort> Peers { get; init; }
 
-    /// <summary>Where the join token for that stands.</summary>
+    /// <summary>The file with the token for the automatic join.</summary>
     public required string? TokenFile { get; init; }
 
-    /// <summary>A folder of executables that say what this node is; it may be missing.</summary>
+    /// <summary>A folder of executables that print tags for this node. It need not exist.</summary>
     public string TagPlugins { get; init; } = "/etc/pryvd/tags.d";
 
-    /// <summary>Where the dashboard and the API answer over HTTP; null for nowhere but the local socket. Without the next two it is an address of this machine alone.</summary>
+    /// <summary>
+    /// The HTTP address of the dashboard and the API, or null for the local socket only. Must be a loopback address unless a
+    /// certificate and a token file are set.
+    /// </summary>
     public IPEndPoint? Http { get; init; }
 
     /// <summary>PEM file with certificate and key.</summary>
     public string? HttpCertificate { get; init; }
 
-    /// <summary>Who has one of its lines may read.</summary>
+    /// <summary>File with the tokens that grant access over HTTP, one per line.</summary>
     public string? HttpTokenFile { get; init; }
 
-    /// <summary>Where host names of routes are answered over DNS; null for nowhere.</summary>
+    /// <summary>The address at which host names of routes are served over DNS, or null to disable it.</summary>
     public IPEndPoint? Dns { get; init; }
 
     /// <summary>UDP port for StatsD lines of this machine; null for none.</summary>
     public int? Statsd { get; init; }
 
-    /// <summary>Where metrics are sent in the protocol of OpenTelemetry; null for nowhere.</summary>
+    /// <summary>The OpenTelemetry endpoint to which metrics are sent, or null to disable it.</summary>
     public Uri? Otlp { get; init; }
 
-    /// <summary>Socket of docker or podman; null for the usual ones.</summary>
+    /// <summary>Socket of docker or podman, or null to try the default paths.</summary>
     public string? ContainerEngine { get; init; }
 
-    /// <summary>So much of the disk artifacts may take.</summary>
+    /// <summary>Maximum disk space for artifacts.</summary>
     public int ArtifactSpaceMb { get; init; } = 10_240;
 }
 
-/// <summary>The form of the log on the console.</summary>
+/// <summary>The format of the console log.</summary>
 public enum LogFormat
 {
     /// <summary>Text on a terminal, JSON otherwise.</summary>

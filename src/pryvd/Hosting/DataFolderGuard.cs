@@ -2,14 +2,20 @@ using System.Runtime.Versioning;
 
 namespace Pryvd.Hosting;
 
-/// <summary>The data folder belongs to the daemon alone: who could write there could make it believe anything, who could read there learns the variables.</summary>
+/// <summary>
+/// Ensures that only the daemon can access the data folder. Write access would allow tampering with its state, and read access
+/// would expose the variables.
+/// </summary>
 [SupportedOSPlatform("linux")]
 internal static class DataFolderGuard
 {
-    /// <summary>Passing through is let be: components that run as users of their own get to their homes that way, and see nothing else.</summary>
+    /// <summary>
+    /// Execute permission is allowed, so that components that run as their own users can reach their homes without seeing
+    /// anything else.
+    /// </summary>
     private const UnixFileMode AnybodyElse = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
 
-    /// <summary>Makes the folder where it is missing, and refuses one that is open to others.</summary>
+    /// <summary>Creates the folder if it is missing, and rejects one that other users can access.</summary>
     /// <exception cref="StartupException">Its owner or mode is wrong.</exception>
     public static void Prepare(string folder)
     {
@@ -24,14 +30,14 @@ internal static class DataFolderGuard
     {
         if (facts.Owner != user)
         {
-            return $"The data folder {folder} belongs to user {facts.Owner}, and this daemon runs as user {user}. If what is in it is this node's: chown -R {user} {folder}";
+            return $"The data folder {folder} belongs to user {facts.Owner}, and this daemon runs as user {user}. If it holds this node's data: chown -R {user} {folder}";
         }
 
         return (facts.Mode & AnybodyElse) == 0
             ? null
-            : $"The data folder {folder} is open to others (mode {Convert.ToString((int)facts.Mode, 8)}), who may have read or changed what is in it. If you are sure that nobody has: chmod 700 {folder}";
+            : $"The data folder {folder} is open to others (mode {Convert.ToString((int)facts.Mode, 8)}), who may have read or changed its content. If you are sure that this has not happened: chmod 700 {folder}";
     }
 
-    /// <summary>A link to a folder on another disk is followed.</summary>
+    /// <summary>Follows a symbolic link, for example to a folder on another disk.</summary>
     private static string Target(string folder) => Directory.ResolveLinkTarget(folder, returnFinalTarget: true)?.FullName ?? folder;
 }

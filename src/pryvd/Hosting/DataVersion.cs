@@ -5,23 +5,23 @@ using System.Text.Json.Nodes;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// DATA/version: the form of the data folder and the program that used it last, so that an older one refuses before it reads anything, and can say which
-/// one to install.
+/// The file DATA/version, which records the format of the data folder and the release that last used it. An older release can
+/// then refuse to start before it reads anything, and say which release to install.
 /// </summary>
 internal static class DataVersion
 {
-    /// <summary>Raised whenever what is on the disk could not be read any more by the version before.</summary>
+    /// <summary>Incremented whenever the previous release can no longer read the data on disk.</summary>
     public const int Format = 1;
 
     private const string FileName = "version";
 
     private const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
-    /// <summary>Whether a folder is the data of a daemon.</summary>
+    /// <summary>Whether the folder is a daemon's data folder.</summary>
     public static bool IsIn(string folder) => File.Exists(Path.Combine(folder, FileName)) || File.Exists(Path.Combine(folder, "LOCK"));
 
-    /// <summary>Makes sure that this build understands the folder, and marks it as its own.</summary>
-    /// <exception cref="StartupException">A newer one wrote it, or the mark is damaged.</exception>
+    /// <summary>Checks that this build supports the folder's format, and records this release in it.</summary>
+    /// <exception cref="StartupException">A newer release wrote the folder, or the version file is damaged.</exception>
     public static void Claim(string folder, string program)
     {
         var path = Path.Combine(folder, FileName);

@@ -1,7 +1,7 @@
 namespace Pryvd.Hosting;
 
-/// <summary>When waiting ends, on a clock that nobody sets: the one on the wall may be put right in between, by a year.</summary>
-/// <param name="At">As of <see cref="Environment.TickCount64"/>.</param>
+/// <summary>A deadline on the monotonic clock, because the wall clock may be corrected in the meantime, even by a year.</summary>
+/// <param name="At">In terms of <see cref="Environment.TickCount64"/>.</param>
 public readonly record struct Deadline(long At)
 {
     public TimeSpan Left => TimeSpan.FromMilliseconds(Math.Max(0, At - Environment.TickCount64));
@@ -11,10 +11,10 @@ public readonly record struct Deadline(long At)
     public static Deadline In(TimeSpan patience) =>
         new(Environment.TickCount64 + (long)Math.Clamp(patience.TotalMilliseconds, 0, int.MaxValue));
 
-    /// <summary>That of a call that has just come in.</summary>
-    /// <param name="call">In UTC; <see cref="DateTime.MaxValue"/> for none.</param>
-    /// <param name="margin">To answer before the caller gives up.</param>
-    /// <param name="otherwise">Where the caller waits for ever.</param>
+    /// <summary>Derives the deadline for a call that has just arrived.</summary>
+    /// <param name="call">The caller's deadline in UTC, or <see cref="DateTime.MaxValue"/> for none.</param>
+    /// <param name="margin">Time reserved to reply before the caller gives up.</param>
+    /// <param name="otherwise">The timeout to use if the caller has no deadline.</param>
     public static Deadline Of(DateTime call, TimeSpan margin, TimeSpan otherwise) =>
         In(call == DateTime.MaxValue ? otherwise : call - DateTime.UtcNow - margin);
 }

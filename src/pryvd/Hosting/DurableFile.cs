@@ -4,19 +4,18 @@ using Microsoft.Win32.SafeHandles;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// Files that are there whole or not at all after a power cut. The flush goes through libc, because .NET's own
-/// flush reports success when fsync fails (invariant 3). Never to be used on a database that is open: closing any descriptor of it drops SQLite's locks on it.
+/// Atomic, durable file operations: after a power failure, a file is either complete or absent. Flushing goes through libc,
+/// because .NET's own flush reports success when fsync fails (invariant 3). Never use this on an open database: closing any
+/// descriptor of the file drops SQLite's locks on it.
 /// </summary>
 public static class DurableFile
 {
     private const string TemporaryEnd = ".tmp";
 
-    /// <summary>Replaces the content of <paramref name="path"/> by way of a temporary file beside it.</summary>
-    /// <param name="path">Absolute or relative.</param>
-    /// <param name="content">The whole of it.</param>
-    /// <param name="mode">Less what the process leaves out of all modes.</param>
-    /// <param name="finish">Given the temporary file before it gets its name.</param>
-    /// <exception cref="IOException">The disk refused; the old content is still there.</exception>
+    /// <summary>Replaces the content of <paramref name="path"/> through a temporary file next to it.</summary>
+    /// <param name="mode">The permissions, subject to the umask.</param>
+    /// <param name="finish">Called with the temporary file before it is renamed.</param>
+    /// <exception cref="IOException">The write failed; the old content is still there.</exception>
     public static void Write(string path, ReadOnlySpan<byte> content, UnixFileMode mode, Action<string>? finish = null)
     {
         var temporary = path + TemporaryEnd;
@@ -29,21 +28,21 @@ public static class DurableFile
         Flush(FolderOf(path));
     }
 
-    /// <summary>Renames a file of the same folder, replacing what stands there.</summary>
+    /// <summary>Renames a file within its folder, replacing any existing target.</summary>
     public static void Rename(string from, string to)
     {
         File.Move(from, to, overwrite: true);
         Flush(FolderOf(to));
     }
 
-    /// <summary>Deletes a file; one that does not exist is as good as deleted.</summary>
+    /// <summary>Deletes a file. A missing file is not an error.</summary>
     public static void Delete(string path)
     {
         File.Delete(path);
         Flush(FolderOf(path));
     }
 
-    /// <summary>Creates a folder, readable by its owner only, with the missing ones above it.</summary>
+    /// <summary>Creates a folder that only its owner can access, including any missing parents.</summary>
     public static void CreateFolder(string path)
     {
         Reserve.For(() => _ = OperatingSystem.IsWindows()
@@ -52,7 +51,7 @@ public static class DurableFile
         Flush(FolderOf(path));
     }
 
-    /// <summary>Makes everything durable that was written to the file system on which the folder is. That may take long.</summary>
+    /// <summary>Flushes the entire file system that contains the folder. This may take a long time.</summary>
     [SupportedOSPlatform("linux")]
     public static void FlushAll(string folder)
     {
@@ -63,12 +62,12 @@ public static class DurableFile
         }
     }
 
-    /// <summary>Makes what was written to a file durable; of a folder the creates, renames and deletes in it.</summary>
+    /// <summary>Flushes a file's content or, for a folder, the creations, renames and deletions in it.</summary>
     public static void Flush(string path)
     {
         if (!OperatingSystem.IsLinux())
         {
-            // Only the client runs there. What it saves is a file; folders cannot be flushed everywhere.
+            // Only the client runs on other systems. It saves only files, and not every system can flush a folder.
             if (File.Exists(path))
             {
                 using var file = File.OpenHandle(path, FileMode.Open, FileAccess.Write);
@@ -87,7 +86,7 @@ public static class DurableFile
         Flush(handle, path);
     }
 
-    /// <summary>False when it is to be repeated, because there is room now.</summary>
+    /// <summary>Returns false if the write should be retried because reserved disk space was just released.</summary>
     private static bool TryWriteNew(string path, ReadOnlySpan<byte> content, UnixFileMode mode, int tries)
     {
         try
@@ -110,8 +109,7 @@ public static class DurableFile
         Flush(stream.SafeFileHandle, path);
     }
 
-    /// <param name="file">Open.</param>
-    /// <param name="path">Its name, for the error.</param>
+    /// <param name="path">The file's path, for the error message.</param>
     public static void Flush(SafeFileHandle file, string path)
     {
         if (!OperatingSystem.IsLinux())

@@ -4,7 +4,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Pryvd.Hosting;
 
-/// <summary>Owner, mode and kind of a file, as the kernel keeps them.</summary>
+/// <summary>The owner, mode and type of a file, from statx.</summary>
 [SupportedOSPlatform("linux")]
 public sealed record FileFacts(uint Owner, uint Group, UnixFileMode Mode, bool IsSocket = false)
 {
@@ -29,28 +29,25 @@ public sealed record FileFacts(uint Owner, uint Group, UnixFileMode Mode, bool I
     private const int InodeOffset = 32;
     private const int DeviceOffset = 136;
 
-    /// <summary>Whether it is a file in the plain sense: no folder, link, pipe or device.</summary>
+    /// <summary>Whether this is a regular file, not a folder, link, pipe or device.</summary>
     public bool IsFile { get; private init; }
 
-    /// <summary>Whether something is mounted there.</summary>
     public bool IsMountPoint { get; private init; }
 
     public bool IsFolder { get; private init; }
 
-    /// <summary>Tells it from other files of its disk.</summary>
     public ulong Inode { get; private init; }
 
-    /// <summary>The disk. A machine may number its disks otherwise after it was restarted.</summary>
+    /// <summary>The device number. It may change after a reboot.</summary>
     public ulong Device { get; private init; }
 
-    /// <summary>How many names it has.</summary>
+    /// <summary>The number of hard links.</summary>
     public uint Links { get; private init; }
 
-    /// <summary>Whether both are of one file.</summary>
     public bool IsOfSame(FileFacts? other) => other is not null && (other.Inode, other.Device) == (Inode, Device);
 
-    /// <summary>Of what was opened, not of what its path names by now.</summary>
-    /// <exception cref="IOException">The kernel refuses to tell.</exception>
+    /// <summary>Describes the open file, regardless of what its path refers to now.</summary>
+    /// <exception cref="IOException">statx failed.</exception>
     public static FileFacts Of(SafeFileHandle file)
     {
         var record = new byte[RecordBytes];
@@ -59,8 +56,8 @@ public sealed record FileFacts(uint Owner, uint Group, UnixFileMode Mode, bool I
             : throw new IOException($"Owner and mode of an open file could not be read: {Libc.LastError()}.");
     }
 
-    /// <summary>Of the file of this name itself, where it is a link; null when there is none.</summary>
-    /// <exception cref="IOException">The kernel refuses to tell.</exception>
+    /// <summary>Describes the path without following a symbolic link. Returns null if it does not exist.</summary>
+    /// <exception cref="IOException">statx failed.</exception>
     public static FileFacts? OfPath(string path)
     {
         var record = new byte[RecordBytes];

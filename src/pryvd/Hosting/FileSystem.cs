@@ -4,7 +4,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Hosting;
 
-/// <summary>What the kernel says of the file system that a path is on.</summary>
+/// <summary>Information about the file system that contains a path.</summary>
 [SupportedOSPlatform("linux")]
 internal static class FileSystem
 {
@@ -20,8 +20,8 @@ internal static class FileSystem
     private const int PointAt = 4;
     private const int OptionsAt = 5;
 
-    /// <summary>What is left for everybody: the blocks that only root may use are not counted.</summary>
-    /// <exception cref="IOException">The kernel refuses to tell.</exception>
+    /// <summary>Returns the size and the free space, excluding the blocks that are reserved for root.</summary>
+    /// <exception cref="IOException">statvfs failed.</exception>
     public static DiskSpace SpaceOf(string path)
     {
         var record = new byte[RecordBytes];
@@ -36,20 +36,20 @@ internal static class FileSystem
         long Number(int offset) => MemoryMarshal.Read<long>(record.AsSpan(offset));
     }
 
-    /// <summary>Why nothing can be written there, when that is because of the mount; null otherwise.</summary>
+    /// <summary>Returns an explanation if the path is on a read-only mount, otherwise null.</summary>
     public static string? WhyNotWritable(string path) => MountOf(path) is { IsReadOnly: true } mount
-        ? $"{mount.Point} is mounted read-only. The kernel does that after a fault of the disk: look at its log ('dmesg'), mend the disk, and mount it writable"
+        ? $"{mount.Point} is mounted read-only. The kernel does that after a disk error: check its log ('dmesg'), repair the disk, and mount it writable"
         : null;
 
-    /// <summary>Why no program there can be run, when that is because of the mount; null otherwise.</summary>
+    /// <summary>Returns an explanation if the path is on a noexec mount, otherwise null.</summary>
     public static string? WhyNotExecutable(string path) => MountOf(path) is { IsWithoutPrograms: true } mount
         ? $"{mount.Point} is mounted with noexec. Mount it without that option ('mount -o remount,exec {mount.Point}' and /etc/fstab), or give pryvd a data folder elsewhere"
         : null;
 
     private static Mount? MountOf(string path) => File.Exists(Mounts) ? Find(File.ReadLines(Mounts), Path.GetFullPath(path)) : null;
 
-    /// <param name="lines">As in /proc/self/mountinfo. Of several mounts at one place the last one counts.</param>
-    /// <param name="path">Absolute.</param>
+    /// <param name="lines">As in /proc/self/mountinfo. If several mounts have the same mount point, the last one applies.</param>
+    /// <param name="path">An absolute path.</param>
     internal static Mount? Find(IEnumerable<string> lines, string path)
     {
         Mount? found = null;
@@ -58,7 +58,8 @@ internal static class FileSystem
             var point = fields[PointAt].Replace("\\040", " ", StringComparison.Ordinal);
             if ((path == point || point == "/" || path.StartsWith(point + "/", StringComparison.Ordinal)) && point.Length >= (found?.Point.Length ?? 0))
             {
-                // The first are of this mount, the last of the whole file system, which the kernel turns read-only.
+                // The first list has the options of this mount. The last has those of the whole file system, which the kernel may
+                // turn read-only.
                 string[] options = [.. fields[OptionsAt].Split(','), .. fields[^1].Split(',')];
                 found = new Mount(point, options.Contains("ro") || options.Contains("emergency_ro"), options.Contains("noexec"));
             }
@@ -67,6 +68,6 @@ internal static class FileSystem
         return found;
     }
 
-    /// <param name="Point">Where it is.</param>
+    /// <param name="Point">The mount point.</param>
     internal sealed record Mount(string Point, bool IsReadOnly, bool IsWithoutPrograms);
 }

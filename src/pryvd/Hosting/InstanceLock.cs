@@ -2,7 +2,7 @@ using System.Runtime.Versioning;
 
 namespace Pryvd.Hosting;
 
-/// <summary>One daemon a data folder: two would write one log.</summary>
+/// <summary>Ensures that only one daemon uses a data folder, because two would write to the same log.</summary>
 [SupportedOSPlatform("linux")]
 public sealed class InstanceLock : IDisposable
 {
@@ -10,8 +10,8 @@ public sealed class InstanceLock : IDisposable
 
     private InstanceLock(LockFile held) => _held = held;
 
-    /// <summary>Locks DATA/LOCK until disposed or until the process ends.</summary>
-    /// <exception cref="StartupException">Another daemon has it, or the folder cannot be written.</exception>
+    /// <summary>Locks DATA/LOCK until disposed or until the process exits.</summary>
+    /// <exception cref="StartupException">Another daemon holds the lock, or the folder is not writable.</exception>
     public static InstanceLock Take(string dataFolder)
     {
         try

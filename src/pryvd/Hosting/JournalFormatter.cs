@@ -4,14 +4,14 @@ using Serilog.Formatting;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// Begins each line with its priority, as sd-daemon(3) has it, for <c>journalctl -p warning</c>. journald takes the prefix away, so that the lines are
-/// stored as another formatter writes them.
+/// Prefixes each line with its priority as in sd-daemon(3), for <c>journalctl -p warning</c>. journald strips the prefix, so the
+/// lines are stored as the inner formatter writes them.
 /// </summary>
 internal sealed class JournalFormatter(ITextFormatter lines) : ITextFormatter
 {
     private const string StreamVariable = "JOURNAL_STREAM";
 
-    /// <summary>The journal has time and level of its own, and is read by people.</summary>
+    /// <summary>Uses a terse format, because the journal records time and level itself and is read by humans.</summary>
     public static JournalFormatter Of(LogFormat format) =>
         new(format == LogFormat.Text ? new TextLineFormatter(colours: false, hasTime: false) : new JsonLineFormatter(isTerse: true));
 
@@ -33,12 +33,14 @@ internal sealed class JournalFormatter(ITextFormatter lines) : ITextFormatter
         }
     }
 
-    /// <summary>Whether journald reads what this process writes to a file descriptor; it may have been redirected since systemd set the variable.</summary>
+    /// <summary>
+    /// Whether the file descriptor is connected to journald. It may have been redirected since systemd set JOURNAL_STREAM.
+    /// </summary>
     public static bool IsRead(int descriptor) =>
         Environment.GetEnvironmentVariable(StreamVariable) is { } stream && IsRead(stream, File.ResolveLinkTarget($"/proc/self/fd/{descriptor}", returnFinalTarget: false)?.Name);
 
-    /// <param name="stream">What systemd says: device and inode.</param>
-    /// <param name="file">The open file.</param>
+    /// <param name="stream">The value of JOURNAL_STREAM: device and inode.</param>
+    /// <param name="file">The link target of the file descriptor.</param>
     public static bool IsRead(string stream, string? file) => stream.Split(':') is [_, var inode] && file == $"socket:[{inode}]";
 
     public static string PriorityOf(LogEventLevel level) => level switch

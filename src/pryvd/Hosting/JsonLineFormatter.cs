@@ -7,8 +7,9 @@ using Serilog.Parsing;
 
 namespace Pryvd.Hosting;
 
-/// <summary>The log for machines: one JSON object a line with time, level, category, message, properties, exception.</summary>
-/// <param name="isTerse">People read it as well: properties that stand in the message are left out, but for the audit, which is searched by them.</param>
+/// <summary>Formats the log as one JSON object per line, with time, level, category, message, properties and exception.</summary>
+/// <param name="isTerse">Omits properties that already appear in the message, for human readers. Audit entries keep them, because
+/// they are searched by property.</param>
 internal sealed class JsonLineFormatter(bool isTerse = false) : ITextFormatter
 {
     private const int LongestTime = 33;
@@ -67,7 +68,7 @@ internal sealed class JsonLineFormatter(bool isTerse = false) : ITextFormatter
         output.Write(separator == "," ? "}" : null);
     }
 
-    /// <summary>Who logs is always pryvd.</summary>
+    /// <summary>The source context is redundant too, because it is always pryvd.</summary>
     private static bool IsSaid(string name, MessageTemplate template) =>
         name == Constants.SourceContextPropertyName || template.Tokens.Any(token => token is PropertyToken said && said.PropertyName == name);
 }

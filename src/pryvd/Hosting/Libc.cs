@@ -5,8 +5,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// The few calls of the C library that .NET does not offer, or offers without telling of failure. Each returns -1 on
-/// failure and leaves the reason in <see cref="Marshal.GetLastPInvokeError"/>.
+/// The few libc functions that .NET does not offer, or offers without reporting failures. Each returns -1 on failure and sets
+/// <see cref="Marshal.GetLastPInvokeError"/>.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal static class Libc
@@ -19,25 +19,25 @@ internal static class Libc
     public const int CreateIfMissing = 0x40;
     public const int CloseOnExec = 0x80000;
 
-    /// <summary>The file is described, not opened: nothing happens to a device or a pipe.</summary>
+    /// <summary>O_PATH: refers to the file without opening it, so there is no effect on a device or a pipe.</summary>
     public const int OnlyLook = 0x200000;
 
-    /// <summary>A link is opened itself, not what it leads to. This number depends on the processor.</summary>
+    /// <summary>O_NOFOLLOW: does not follow a symbolic link. The value depends on the architecture.</summary>
     public static readonly int NoFollow = RuntimeInformation.ProcessArchitecture is Architecture.Arm64 or Architecture.Arm or Architecture.Ppc64le ? 0x8000 : 0x20000;
 
-    /// <summary>For calls that would else follow a link.</summary>
+    /// <summary>AT_SYMLINK_NOFOLLOW, for calls that would otherwise follow a symbolic link.</summary>
     public const int LinkItself = 0x100;
 
-    /// <summary>What is allocated behind the end of a file does not make it longer.</summary>
+    /// <summary>FALLOC_FL_KEEP_SIZE: allocating beyond the end of a file does not change its length.</summary>
     public const int KeepSize = 1;
 
-    /// <summary>What is there reads as zeros and takes no room any more.</summary>
+    /// <summary>FALLOC_FL_PUNCH_HOLE: the range reads as zeros and no longer uses disk space.</summary>
     public const int MakeHole = KeepSize | 2;
 
-    /// <summary>errno of a name that is not there.</summary>
+    /// <summary>ENOENT.</summary>
     public const int NoSuchFile = 2;
 
-    /// <summary>errno of a path that leads through something else than a folder.</summary>
+    /// <summary>ENOTDIR.</summary>
     public const int NotFolder = 20;
 
     private const string Library = "libc";
@@ -45,7 +45,7 @@ internal static class Libc
     [DllImport(Library, EntryPoint = "fsync", SetLastError = true)]
     public static extern int Flush(SafeFileHandle file);
 
-    /// <summary>All of a file system, by any file on it.</summary>
+    /// <summary>Flushes the whole file system that contains the file.</summary>
     [DllImport(Library, EntryPoint = "syncfs", SetLastError = true)]
     public static extern int FlushAll(SafeFileHandle file);
 
@@ -55,7 +55,7 @@ internal static class Libc
     [DllImport(Library, EntryPoint = "open", SetLastError = true)]
     public static extern SafeFileHandle OpenOrCreate([MarshalAs(UnmanagedType.LPUTF8Str)] string path, int flags, int mode);
 
-    /// <summary>Returns the error itself, or 0.</summary>
+    /// <summary>Returns the error number, or 0 on success.</summary>
     [DllImport(Library, EntryPoint = "posix_fallocate")]
     public static extern int Allocate(SafeFileHandle file, long offset, long length);
 
@@ -69,7 +69,9 @@ internal static class Libc
     [DllImport(Library, EntryPoint = "lchown", SetLastError = true)]
     public static extern int ChangeOwner([MarshalAs(UnmanagedType.LPUTF8Str)] string path, uint user, uint group);
 
-    /// <summary>As <see cref="Open"/>, from an open folder on, and for names that are not UTF-8. They end with a zero.</summary>
+    /// <summary>
+    /// Like <see cref="Open"/>, but relative to an open folder. The name is zero-terminated and need not be UTF-8.
+    /// </summary>
     [DllImport(Library, EntryPoint = "openat", SetLastError = true)]
     public static extern SafeFileHandle OpenIn(SafeFileHandle folder, byte[] name, int flags);
 
@@ -77,14 +79,14 @@ internal static class Libc
     [DllImport(Library, EntryPoint = "fchownat", SetLastError = true)]
     public static extern int ChangeOwnerIn(SafeFileHandle folder, byte[] name, uint user, uint group, int flags);
 
-    /// <summary>The record of a group (struct group), or zero when there is none of that name. Not for two threads at once.</summary>
+    /// <summary>Returns a pointer to the struct group, or zero if there is no such group. Not thread-safe.</summary>
     [DllImport(Library, EntryPoint = "getgrnam", SetLastError = true)]
     public static extern nint FindGroup([MarshalAs(UnmanagedType.LPUTF8Str)] string name);
 
     [DllImport(Library, EntryPoint = "geteuid")]
     public static extern uint EffectiveUser();
 
-    /// <summary>statx, whose record has the same layout on every architecture.</summary>
+    /// <summary>struct statx has the same layout on every architecture.</summary>
     [DllImport(Library, EntryPoint = "statx", SetLastError = true)]
     public static extern int Describe(
         int folder,
@@ -93,10 +95,9 @@ internal static class Libc
         uint mask,
         [Out] byte[] record);
 
-    /// <summary>statvfs.</summary>
     [DllImport(Library, EntryPoint = "statvfs", SetLastError = true)]
     public static extern int DescribeFileSystem([MarshalAs(UnmanagedType.LPUTF8Str)] string path, [Out] byte[] record);
 
-    /// <summary>What the last failed call says of itself, for example "Permission denied".</summary>
+    /// <summary>Returns the error message of the last failed call, for example "Permission denied".</summary>
     public static string LastError() => Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError());
 }

@@ -6,8 +6,8 @@ using System.Text;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// A lock that the kernel releases when its process ends, however it ends (flock). The file holds the pid of the owner, for
-/// people; it is never deleted, because two processes could then lock two files of one name.
+/// A lock that the kernel releases when its process exits for any reason (flock). The file holds the owner's pid for operators.
+/// It is never deleted, because two processes could then lock different files with the same name.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed class LockFile : IDisposable
@@ -20,8 +20,8 @@ internal sealed class LockFile : IDisposable
 
     private LockFile(FileStream file) => _file = file;
 
-    /// <summary>Takes the lock, or gives null and the pid of who has it (0 when it has not yet written it).</summary>
-    /// <exception cref="IOException">The file cannot be made or locked.</exception>
+    /// <summary>Acquires the lock, or returns null with the pid of the holder (0 if the holder has not written it yet).</summary>
+    /// <exception cref="IOException">The file cannot be created or locked.</exception>
     public static LockFile? TryTake(string path, out int holder)
     {
         var file = Open(path);
@@ -67,7 +67,7 @@ internal sealed class LockFile : IDisposable
 
     private static LockFile WithPid(FileStream file)
     {
-        // An empty file has no room on a full disk; this one keeps what it has.
+        // Overwrite first and truncate afterwards, because an emptied file would get no space back on a full disk.
         var pid = Encoding.ASCII.GetBytes($"{Environment.ProcessId}\n");
         Reserve.For(() =>
         {

@@ -2,27 +2,27 @@ using Serilog.Events;
 
 namespace Pryvd.Hosting;
 
-/// <summary>For whom an entry of the log is; every entry has one (V4).</summary>
+/// <summary>The audience of a log entry. Every entry has a category (V4).</summary>
 public static class LogCategory
 {
-    /// <summary>Name of the property that holds it.</summary>
+    /// <summary>Name of the log property that holds the category.</summary>
     public const string Property = "category";
 
-    /// <summary>For who looks into the daemon.</summary>
+    /// <summary>For debugging the daemon.</summary>
     public const string Debug = "debug";
 
-    /// <summary>Warnings and errors: for who runs the node.</summary>
+    /// <summary>Warnings and errors for the node's operator.</summary>
     public const string Operation = "operation";
 
-    /// <summary>Who did what.</summary>
+    /// <summary>Records which user or node made each change.</summary>
     public const string Audit = "audit";
 
-    /// <summary>Refused, revoked, suspicious.</summary>
+    /// <summary>Rejected requests, revocations and suspicious activity.</summary>
     public const string Security = "security";
 
-    /// <summary>The property of an entry that is made without a template.</summary>
+    /// <summary>The category property for audit entries that are created without a template.</summary>
     internal static readonly LogEventProperty OfAudit = new(Property, new ScalarValue(Audit));
 
-    /// <summary>As <see cref="OfAudit"/>.</summary>
+    /// <summary>The category property for security entries that are created without a template.</summary>
     internal static readonly LogEventProperty OfSecurity = new(Property, new ScalarValue(Security));
 }

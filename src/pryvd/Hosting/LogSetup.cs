@@ -6,21 +6,20 @@ using Serilog.Formatting;
 
 namespace Pryvd.Hosting;
 
-/// <summary>How the daemon logs: to the console, as text on a terminal and as JSON lines otherwise.</summary>
+/// <summary>Configures the daemon's console log: text on a terminal, JSON lines otherwise.</summary>
 public static class LogSetup
 {
     private const int StandardOutput = 1;
 
-    /// <param name="level">What is logged; may be turned while it runs.</param>
-    /// <param name="format">How.</param>
-    /// <param name="also">Gets every entry, too.</param>
+    /// <param name="level">The minimum level, which can be changed at run time.</param>
+    /// <param name="also">An additional sink that receives every entry.</param>
     public static Logger Create(LoggingLevelSwitch level, LogFormat format, ILogEventSink also)
     {
         var lines = JournalFormatter.IsRead(StandardOutput) ? JournalFormatter.Of(format) : Formatter(format, isTerminal: !Console.IsOutputRedirected);
         return Configure(level).WriteTo.Sink(new BackgroundSink(lines, Console.OpenStandardOutput().Write)).WriteTo.Sink(also).CreateLogger();
     }
 
-    /// <summary>Everything but where it goes.</summary>
+    /// <summary>Configures everything except the sinks.</summary>
     internal static LoggerConfiguration Configure(LoggingLevelSwitch level) =>
         new LoggerConfiguration()
             .MinimumLevel.ControlledBy(level)
@@ -35,7 +34,7 @@ public static class LogSetup
         _ => new TextLineFormatter(colours: isTerminal),
     };
 
-    /// <summary>Lets what ASP.NET Core logs go the same way.</summary>
+    /// <summary>Routes ASP.NET Core's log output to the same logger.</summary>
     public static ILoggingBuilder UseSerilog(this ILoggingBuilder builder, Serilog.ILogger log)
     {
         builder.ClearProviders();

@@ -4,7 +4,7 @@ using Serilog.Events;
 
 namespace Pryvd.Hosting;
 
-/// <summary>What both forms of the log share: names of levels, and messages that stay on one line.</summary>
+/// <summary>Helpers shared by both log formats: level names and single-line messages.</summary>
 internal static class LogText
 {
     public static string LevelName(LogEventLevel level) => level switch
@@ -19,12 +19,17 @@ internal static class LogText
 
     public static string MessageOf(LogEvent entry) => WholeEntry.Of(entry)?.Message ?? entry.RenderMessage(CultureInfo.InvariantCulture);
 
-    public static string CategoryOf(LogEvent entry) =>
-        entry.Properties.TryGetValue(LogCategory.Property, out var value) && value is ScalarValue { Value: string category }
-            ? category
-            : entry.Level >= LogEventLevel.Warning ? LogCategory.Operation : LogCategory.Debug;
+    public static string CategoryOf(LogEvent entry)
+    {
+        if (entry.Properties.TryGetValue(LogCategory.Property, out var value) && value is ScalarValue { Value: string category })
+        {
+            return category;
+        }
 
-    /// <summary>Shows control characters by their code: a value from outside must not forge lines or move a cursor.</summary>
+        return entry.Level >= LogEventLevel.Warning ? LogCategory.Operation : LogCategory.Debug;
+    }
+
+    /// <summary>Escapes control characters, so that an untrusted value cannot forge log lines or move the cursor.</summary>
     public static string OneLine(string text)
     {
         if (!text.Any(char.IsControl))

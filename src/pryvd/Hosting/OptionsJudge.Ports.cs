@@ -3,10 +3,10 @@ using System.Net;
 
 namespace Pryvd.Hosting;
 
-/// <summary>What the node answers, takes and sends beside the peer port. All of it is off unless asked for.</summary>
+/// <summary>Validates the optional listeners and exporters besides the peer port. All are off by default.</summary>
 internal sealed partial class OptionsJudge
 {
-    /// <summary>The port asks nobody who they are, unless there are tokens, which nobody must be able to read on their way.</summary>
+    /// <summary>The HTTP port has no authentication unless tokens are configured, and tokens require TLS.</summary>
     private IPEndPoint? Http()
     {
         var endPoint = Loopback("http", DaemonOptions.DefaultHttpPort);
@@ -14,18 +14,18 @@ internal sealed partial class OptionsJudge
         if (endPoint is not null && !isGuarded && !IPAddress.IsLoopback(endPoint.Address))
         {
             var fallback = new IPEndPoint(IPAddress.Loopback, DaemonOptions.DefaultHttpPort);
-            Report(One("http")!, $"'http' cannot listen on '{endPoint}' without 'http_certificate' and 'http_token_file': it asks nobody who they are, so it answers this machine alone, for example on {fallback}. From elsewhere: ssh -L {fallback.Port}:{fallback} NODE.");
+            Report(One("http")!, $"'http' cannot listen on '{endPoint}' without 'http_certificate' and 'http_token_file': without authentication it serves this machine only, for example on {fallback}. From elsewhere: ssh -L {fallback.Port}:{fallback} NODE.");
         }
 
         if (!isGuarded && (One("http_certificate") ?? One("http_token_file")) is { } half)
         {
-            Report(half, "'http_certificate' and 'http_token_file' are needed both: a token is no secret without TLS.");
+            Report(half, "'http_certificate' and 'http_token_file' must be set together: a token is not secret without TLS.");
         }
 
         return endPoint;
     }
 
-    /// <summary>on, off or IP:PORT; off unless asked for, and for this machine alone unless asked otherwise.</summary>
+    /// <summary>Parses on, off or IP:PORT. The default is off, and 'on' means the loopback address.</summary>
     private IPEndPoint? Loopback(string key, int port)
     {
         var usual = new IPEndPoint(IPAddress.Loopback, port);

@@ -7,11 +7,12 @@ using Serilog.Events;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// Turns settings into options. It reads no file, environment or clock; it finds all problems, not the first alone.
+/// Validates settings and turns them into options. It reads no file, environment or clock, and reports all errors, not just the
+/// first.
 /// </summary>
 internal sealed partial class OptionsJudge
 {
-    // sockaddr_un holds 108 bytes with the closing zero; ".new" is appended while the socket is made.
+    // sockaddr_un holds 108 bytes including the terminating zero, and ".new" is appended while the socket is created.
     private const int MaxSocketBytes = 103;
     private const int MaxTags = 64;
     private const int MaxTagValue = 255;
@@ -43,8 +44,8 @@ internal sealed partial class OptionsJudge
     }
 
     /// <param name="settings">At most one for each key.</param>
-    /// <param name="known">Problems found while reading.</param>
-    /// <param name="hostName">The default name, of which the first label is taken.</param>
+    /// <param name="known">Errors that were found while reading the settings.</param>
+    /// <param name="hostName">Its first label is the default node name.</param>
     public static ConfigResult Judge(IReadOnlyDictionary<string, Setting> settings, IReadOnlyList<ConfigProblem> known, string hostName)
     {
         var judge = new OptionsJudge(settings, known);
@@ -174,7 +175,7 @@ internal sealed partial class OptionsJudge
             var valid = parts.Length == 2 && NamePattern().IsMatch(parts[0]) && parts[1].Length <= MaxTagValue && !parts[1].Any(char.IsControl);
             if (!valid)
             {
-                Report(item, $"'{item.Text}' is no tag: a name of lower-case letters, digits, '-', '_', '.', and a value of at most {MaxTagValue} characters.");
+                Report(item, $"'{item.Text}' is not a valid tag: use a name of lower-case letters, digits, '-', '_', '.', and a value of at most {MaxTagValue} characters.");
             }
             else if (!tags.TryAdd(parts[0], parts[1]))
             {
@@ -198,7 +199,7 @@ internal sealed partial class OptionsJudge
             var position = Duties.Words.ToList().IndexOf(item.Text);
             if (position < 0)
             {
-                Report(item, $"'{item.Text}' is no duty; there are {string.Join(", ", Duties.Words)}.{Nearest.Hint(item.Text, Duties.Words)}");
+                Report(item, $"'{item.Text}' is not a valid duty; use {string.Join(", ", Duties.Words)}.{Nearest.Hint(item.Text, Duties.Words)}");
             }
 
             duties.Add((Duty)position);
@@ -240,7 +241,7 @@ internal sealed partial class OptionsJudge
     {
         if (options.TokenFile is not null && !_settings.ContainsKey("peers"))
         {
-            Report(One("token_file")!, "a token alone joins nothing; set 'peers' too.");
+            Report(One("token_file")!, "a token is not enough to join a cluster; set 'peers' too.");
         }
     }
 
@@ -264,7 +265,7 @@ internal sealed partial class OptionsJudge
         var items = _settings.TryGetValue(key, out var setting) ? setting.Items : [];
         if (items.Count > most)
         {
-            Report(items[most], $"'{key}' has {items.Count} entries; at most {most} are taken.");
+            Report(items[most], $"'{key}' has {items.Count} entries; at most {most} are allowed.");
         }
 
         return items.Take(most);

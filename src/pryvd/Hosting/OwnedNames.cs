@@ -7,8 +7,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// Gives single files below a folder to users. Whoever writes there can put a link in the place of a folder, or another name of a file that is not theirs: neither
-/// leads out of the folder.
+/// Changes the owner of individual files below a folder. A user who can write there could replace a folder with a symbolic link,
+/// or add a hard link to another user's file. Neither can make this class change a file outside the folder.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed class OwnedNames
@@ -19,14 +19,14 @@ internal sealed class OwnedNames
     private readonly string _folder;
     private readonly HashSet<ulong> _inside = [];
 
-    /// <param name="folder">What is in it is given to users.</param>
-    /// <param name="copies">Folders of the daemon where files of this one may have further names.</param>
+    /// <param name="folder">The folder whose files change owner.</param>
+    /// <param name="copies">Folders of the daemon that may contain hard links to those files.</param>
     public OwnedNames(string folder, params IEnumerable<string> copies)
     {
         _folder = folder;
         var names = new Dictionary<ulong, (uint Seen, uint All)>();
 
-        // The folder comes last, because a copy can be deleted meanwhile.
+        // Scan the folder last, because a copy can be deleted in the meantime.
         foreach (var line in copies.Append(folder).SelectMany(place => Find(place, ["!", "-type", "d", "-links", "+1", "-printf", @"%i %n\0"])))
         {
             var (inode, all) = line.Split(' ') is [var number, var count] ? (ulong.Parse(number, CultureInfo.InvariantCulture), uint.Parse(count, CultureInfo.InvariantCulture)) : default;
@@ -37,14 +37,17 @@ internal sealed class OwnedNames
         HasOthers = names.Count > _inside.Count;
     }
 
-    /// <summary>Whether something has names outside the folder, too. It belongs to others as well, and is left as it is.</summary>
+    /// <summary>
+    /// Whether any file has hard links outside the folder. Such files are shared with others and are left unchanged.
+    /// </summary>
     public bool HasOthers { get; }
 
     /// <summary>Everything in the folder, without the folder itself.</summary>
     public IEnumerable<string> All => Find(_folder, ["-depth", "-mindepth", "1", "-printf", @"%P\0"]);
 
-    /// <param name="path">From the folder on. Names are any bytes, so each character stands for one of them. What is gone by now counts as given.</param>
-    /// <exception cref="IOException">The kernel refused.</exception>
+    /// <param name="path">Relative to the folder. File names are arbitrary bytes, so each character stands for one byte. A path
+    /// that no longer exists is ignored.</param>
+    /// <exception cref="IOException">chown failed.</exception>
     public void Give(string path, uint user, uint group)
     {
         var at = Libc.Open(_folder, Libc.OnlyLook | Libc.CloseOnExec);
@@ -70,7 +73,7 @@ internal sealed class OwnedNames
         var facts = FileFacts.Of(file);
         if ((facts.IsFolder || facts.Links <= 1 || _inside.Contains(facts.Inode)) && Libc.ChangeOwnerIn(file, NoName, user, group, EmptyPath) != 0)
         {
-            throw new IOException($"{_folder}/{path} could not be given to user {user}: {Libc.LastError()}.");
+            throw new IOException($"The owner of {_folder}/{path} could not be changed to user {user}: {Libc.LastError()}.");
         }
     }
 
@@ -94,7 +97,7 @@ internal sealed class OwnedNames
         find.WaitForExit();
         if (find.ExitCode != 0 && place == _folder)
         {
-            throw new IOException($"What is in {_folder} could not be listed.");
+            throw new IOException($"The content of {_folder} could not be listed.");
         }
     }
 }

@@ -3,10 +3,10 @@ using System.Runtime.InteropServices;
 
 namespace Pryvd.Hosting;
 
-/// <summary>Who is at the other end of a local socket, as the kernel vouches for it (SO_PEERCRED).</summary>
+/// <summary>The credentials of the peer of a local socket, as reported by the kernel (SO_PEERCRED).</summary>
 /// <param name="Pid">0 when the process is in another pid namespace.</param>
-/// <param name="Uid">Effective user when it connected.</param>
-/// <param name="Gid">Effective group when it connected.</param>
+/// <param name="Uid">Effective user at the time of the connection.</param>
+/// <param name="Gid">Effective group at the time of the connection.</param>
 public sealed record PeerCredentials(int Pid, uint Uid, uint Gid)
 {
     private const int SocketLevel = 1;

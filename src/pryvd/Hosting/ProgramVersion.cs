@@ -2,7 +2,7 @@ using System.Reflection;
 
 namespace Pryvd.Hosting;
 
-/// <summary>The version of this build, as it was made from the git tag.</summary>
+/// <summary>The version of this build, derived from the git tag.</summary>
 internal static class ProgramVersion
 {
     public static string Full { get; } =

@@ -1,18 +1,21 @@
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// Gives memory back when a busy daemon becomes quiet. .NET collects when the heap grows, and the heap of a quiet daemon does not grow, so
-/// it would keep what its busiest minute took.
+/// Returns memory to the system when a busy daemon becomes idle. .NET collects only when the heap grows, so an idle daemon would
+/// otherwise keep its peak memory.
 /// </summary>
 internal sealed class QuietCollection : IDisposable
 {
-    /// <summary>Heartbeats and reports allocate less between two looks.</summary>
+    /// <summary>Heartbeats and reports allocate less than this between two checks.</summary>
     public const long QuietBytes = 4 << 20;
 
-    /// <summary>All threads stop for about 0.1 s in a daemon with a full state, so there must have been some work since the last time.</summary>
+    /// <summary>
+    /// A collection pauses all threads for about 0.1 s with a full state, so it runs only after this much was allocated since the
+    /// last one.
+    /// </summary>
     public const long WorthBytes = 32 << 20;
 
-    /// <summary>Looks between two collections: half a minute.</summary>
+    /// <summary>At least half a minute between two collections.</summary>
     public const int LeastLooks = 15;
 
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(2);
@@ -21,7 +24,7 @@ internal sealed class QuietCollection : IDisposable
     private long _seen;
     private int _looks = LeastLooks;
 
-    /// <summary>What was allocated while busy; the start of the daemon counts as work.</summary>
+    /// <summary>Bytes allocated while busy. The daemon's startup counts as busy.</summary>
     private long _worked = WorthBytes;
 
     public static QuietCollection Start()
@@ -33,7 +36,7 @@ internal sealed class QuietCollection : IDisposable
 
     public void Dispose() => _timer?.Dispose();
 
-    /// <param name="allocated">Bytes since the start of the process, those that were freed included.</param>
+    /// <param name="allocated">Total bytes allocated since the process started, including freed ones.</param>
     internal bool IsDue(long allocated)
     {
         var more = allocated - _seen;

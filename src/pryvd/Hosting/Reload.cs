@@ -5,7 +5,8 @@ using Serilog.Core;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// SIGHUP reads the configuration again. What takes effect at once is taken up, what needs a restart is named, and a configuration with a mistake changes nothing.
+/// Reloads the configuration on SIGHUP. Settings that can change at run time are applied, those that need a restart are reported,
+/// and an invalid configuration changes nothing.
 /// </summary>
 internal sealed class Reload : IDisposable
 {
@@ -19,12 +20,10 @@ internal sealed class Reload : IDisposable
     private readonly PosixSignalRegistration _registration;
     private volatile string _remark = "";
 
-    /// <param name="systemd">Is told when reading begins and when it has ended.</param>
-    /// <param name="read">Gathers the configuration from all sources.</param>
-    /// <param name="running">What the daemon was started with.</param>
-    /// <param name="level">What is logged.</param>
-    /// <param name="status">How the node stands, for systemd.</param>
-    /// <param name="log">Where the outcome goes.</param>
+    /// <param name="systemd">Notified when a reload starts and ends.</param>
+    /// <param name="read">Loads the configuration from all sources.</param>
+    /// <param name="running">The options that the daemon was started with.</param>
+    /// <param name="status">Returns the node's status text for systemd.</param>
     public Reload(ServiceManager systemd, Func<ConfigResult> read, DaemonOptions running, LoggingLevelSwitch level, Func<string> status, ILogger log)
     {
         (_systemd, _read, _running, _level, _status, _log) = (systemd, read, running, level, status, log);
@@ -35,7 +34,9 @@ internal sealed class Reload : IDisposable
         });
     }
 
-    /// <summary>How the node stands, and what the last reading left to do: the configuration is still like that when the node's role changes.</summary>
+    /// <summary>
+    /// The node's status, followed by what the last reload left pending. That note must persist when the node's role changes.
+    /// </summary>
     public string Status() => _status() + _remark;
 
     public void Dispose() => _registration.Dispose();
@@ -50,25 +51,25 @@ internal sealed class Reload : IDisposable
         }
     }
 
-    /// <returns>What is left to do, to be added to the status.</returns>
+    /// <returns>A note on what is still pending, to append to the status.</returns>
     private string TakeUp(ConfigResult read)
     {
         if (read.Options is not { } options)
         {
             var problems = string.Join(" | ", read.Problems);
-            _log.Error("The configuration was read again and is refused, nothing was changed: {Problems}", problems);
-            return $"; the configuration on disk is refused: {problems}";
+            _log.Error("The reloaded configuration is invalid, nothing was changed: {Problems}", problems);
+            return $"; the configuration on disk is invalid: {problems}";
         }
 
         _level.MinimumLevel = options.LogLevel;
         var waiting = RestartOnly.Changed(_running, options);
-        _log.Information("The configuration was read again: log_level is {Level}", options.LogLevel);
+        _log.Information("The configuration was reloaded: log_level is {Level}", options.LogLevel);
         if (waiting.Count == 0)
         {
             return "";
         }
 
-        _log.Warning("What has changed in {Settings} takes effect at the next restart", waiting);
-        return $"; {string.Join(", ", waiting)} changed, restart to take it up";
+        _log.Warning("The changes to {Settings} take effect at the next restart", waiting);
+        return $"; {string.Join(", ", waiting)} changed, restart to apply";
     }
 }

@@ -4,34 +4,35 @@ using System.Runtime.Versioning;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// Space on the disk of the data folder that this daemon keeps for itself, as small files. When a write finds the disk full, one of them is deleted
-/// and the write is made again at once. A file gives up an inode as well. The daemon needs little, and so goes on for long on a disk that others have filled.
+/// Disk space in the data folder that the daemon reserves as small files. When a write fails because the disk is full, one file
+/// is deleted and the write is retried immediately. Each file also frees an inode. The daemon needs little space, so it keeps
+/// running for a long time on a disk that others have filled.
 /// </summary>
 internal sealed class Reserve
 {
-    /// <summary>What a write is for.</summary>
+    /// <summary>How urgent a write is.</summary>
     public enum Urgency
     {
-        /// <summary>This node must remember it before it acts.</summary>
+        /// <summary>The node must persist the data before it can act.</summary>
         Now,
 
-        /// <summary>It can be made later as well, so it leaves the last pieces to others.</summary>
+        /// <summary>The write can be done later, so it may not use the last chunks.</summary>
         CanWait,
 
-        /// <summary>A copy, which fails when there is no room for it.</summary>
+        /// <summary>A copy, which simply fails when there is no space.</summary>
         None,
     }
 
     public const long PieceBytes = 256 << 10;
     public const int Pieces = 64;
 
-    /// <summary>Left to what cannot wait.</summary>
+    /// <summary>Number of chunks that only urgent writes may use.</summary>
     public const int LastPieces = 24;
 
-    /// <summary>More than that stays free for others after a piece was made, or none is.</summary>
+    /// <summary>A chunk is created only if more than this stays free for others.</summary>
     private const long LeftBytes = 32 << 20;
 
-    /// <summary>errno.</summary>
+    /// <summary>ENOSPC.</summary>
     public const int FullDisk = 28;
 
     private const int UsedUpQuota = 122;
@@ -47,7 +48,7 @@ internal sealed class Reserve
         _pieces = Directory.Exists(folder) ? [.. Enumerable.Range(0, Pieces).Where(number => File.Exists(PathOf(number)))] : [];
     }
 
-    /// <summary>That of this process's data folder; null in a process without one.</summary>
+    /// <summary>The reserve of this process's data folder, or null in a process without one.</summary>
     public static Reserve? Own { get; set; }
 
     public int Left
@@ -63,11 +64,13 @@ internal sealed class Reserve
 
     public static Reserve In(string dataDir) => new(Path.Combine(Path.GetFullPath(dataDir), "reserve"));
 
-    /// <summary>Whether a write failed because the disk, or what this user may use of it, is full.</summary>
-    /// <param name="error">errno; .NET has it as the code of an exception.</param>
+    /// <summary>Whether a write failed because the disk is full or the user's quota is exceeded.</summary>
+    /// <param name="error">The errno, which .NET exposes as the HResult of an exception.</param>
     public static bool IsFull(int error) => error is FullDisk or UsedUpQuota;
 
-    /// <summary>Does something that writes a small file, and repeats it with space of the reserve while the disk is full.</summary>
+    /// <summary>
+    /// Runs an action that writes a small file, and retries it with space from the reserve while the disk is full.
+    /// </summary>
     public static void For(Action write)
     {
         for (var tries = 1; ; tries++)
@@ -79,18 +82,18 @@ internal sealed class Reserve
             }
             catch (IOException failure) when (Helps(failure, tries))
             {
-                // What was given up is free now, unless somebody else was quicker.
+                // The released space is available now, unless another writer took it first.
             }
         }
     }
 
-    /// <summary>After a write that failed: whether it is to be repeated, because there was no room and the reserve gave up some.</summary>
-    /// <param name="failure">Of the write.</param>
-    /// <param name="tries">How many there were.</param>
+    /// <summary>
+    /// Releases a chunk if the write failed because the disk is full. Returns whether the write should be retried.
+    /// </summary>
+    /// <param name="tries">Number of attempts so far.</param>
     public static bool Helps(IOException failure, int tries) => IsFull(failure.HResult) && tries < MostTries && Own?.GiveUp(Urgency.Now) == true;
 
-    /// <summary>Makes room for <see cref="PieceBytes"/>. False when nothing is left for this.</summary>
-    /// <param name="urgency">Of the write.</param>
+    /// <summary>Frees <see cref="PieceBytes"/> of disk space. Returns false if no chunk is available for this urgency.</summary>
     public bool GiveUp(Urgency urgency)
     {
         lock (_turn)
@@ -106,8 +109,8 @@ internal sealed class Reserve
         }
     }
 
-    /// <summary>Makes what is missing, as far as there is room.</summary>
-    /// <exception cref="IOException">The disk refuses it for another reason.</exception>
+    /// <summary>Recreates missing chunks, as far as there is free space.</summary>
+    /// <exception cref="IOException">A write failed for a reason other than a full disk.</exception>
     [SupportedOSPlatform("linux")]
     public void Fill()
     {
@@ -117,7 +120,7 @@ internal sealed class Reserve
         }
         catch (IOException full) when (IsFull(full.HResult))
         {
-            // There may be bytes and no more files. It is tried again when the disk is looked at next.
+            // The disk may have free bytes but no free inodes. The next disk check retries.
         }
     }
 
@@ -126,7 +129,7 @@ internal sealed class Reserve
     {
         lock (_turn)
         {
-            // People delete them to make room.
+            // Operators may have deleted chunks to free space.
             _pieces.RemoveWhere(number => !File.Exists(PathOf(number)));
             Directory.CreateDirectory(_folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
             for (var number = 0; number < Pieces && _pieces.Count < Pieces && new DriveInfo(_folder).AvailableFreeSpace > LeftBytes + PieceBytes; number++)

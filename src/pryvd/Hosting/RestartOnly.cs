@@ -1,6 +1,6 @@
 namespace Pryvd.Hosting;
 
-/// <summary>The settings that a running daemon does not take up: all but the log's level.</summary>
+/// <summary>The settings that take effect only after a restart: all except the log level.</summary>
 internal static class RestartOnly
 {
     private static readonly IReadOnlyList<(string Key, Func<DaemonOptions, string?> Value)> Settings =
@@ -32,7 +32,7 @@ internal static class RestartOnly
 
     public static IEnumerable<string> Keys => Settings.Select(setting => setting.Key);
 
-    /// <summary>Keys of those that differ.</summary>
+    /// <summary>Returns the keys of the settings that differ.</summary>
     public static IReadOnlyList<string> Changed(DaemonOptions running, DaemonOptions read) =>
         [.. Settings.Where(setting => setting.Value(running) != setting.Value(read)).Select(setting => setting.Key)];
 }

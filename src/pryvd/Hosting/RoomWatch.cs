@@ -1,9 +1,11 @@
 namespace Pryvd.Hosting;
 
-/// <summary>Ends a copy before it takes the last room of its disk: whatever else writes there would fail with it.</summary>
+/// <summary>Cancels a copy before it uses the last free space on its disk, which would make all other writers fail too.</summary>
 internal sealed class RoomWatch : IDisposable
 {
-    /// <summary>Of each disk so much is left to the instances and the daemon that write there, by all that copies, fetches or unpacks.</summary>
+    /// <summary>
+    /// The space that copies, downloads and extractions leave free on each disk for the instances and the daemon.
+    /// </summary>
     public const long Kept = 64L << 20;
 
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(100);
@@ -12,8 +14,8 @@ internal sealed class RoomWatch : IDisposable
     private readonly Timer _timer;
     private readonly DriveInfo _disk;
 
-    /// <param name="folder">That is written to.</param>
-    /// <param name="cancel">Ends the copy for another reason.</param>
+    /// <param name="folder">The destination folder.</param>
+    /// <param name="cancel">Cancels the copy for any other reason.</param>
     public RoomWatch(string folder, CancellationToken cancel)
     {
         _life = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -21,10 +23,10 @@ internal sealed class RoomWatch : IDisposable
         _timer = new Timer(_ => Look(), null, Pace, Pace);
     }
 
-    /// <summary>For the copy.</summary>
+    /// <summary>The token that the copy must observe.</summary>
     public CancellationToken Token => _life.Token;
 
-    /// <summary>Why the copy was ended; null while there is room.</summary>
+    /// <summary>Why the copy was cancelled, or null while there is enough space.</summary>
     public string? Refusal { get; private set; }
 
     public void Dispose()
@@ -44,12 +46,15 @@ internal sealed class RoomWatch : IDisposable
     {
         if (Refusal is null && Free() is { } free && free < Kept)
         {
-            Refusal = $"the disk of {_disk.Name} has no room for the rest: {Model.Quantities.Show(free)} are free, and the last {Model.Quantities.Show(Kept)} are left to what runs there";
+            Refusal = $"the disk of {_disk.Name} has no room for the rest: {Model.Quantities.Show(free)} are free, and the last {Model.Quantities.Show(Kept)} are reserved for what runs there";
             _life.Cancel();
         }
     }
 
-    /// <summary>Null when the folder is gone, or its disk says nothing. The copy meets that itself, and an exception of a timer would end the daemon.</summary>
+    /// <summary>
+    /// Returns null if the folder is gone or the disk cannot be queried. The copy will hit that error itself, and an exception in
+    /// a timer callback would crash the daemon.
+    /// </summary>
     private long? Free()
     {
         try

@@ -8,15 +8,15 @@ using Serilog;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// Tells systemd how the daemon is doing (sd_notify(3)). Where nobody listens every call does nothing; a message that
-/// cannot be sent is logged, since the daemon's work does not depend on it.
+/// Reports the daemon's state to systemd (sd_notify(3)). Without systemd, every call does nothing. A failed send is only logged,
+/// since the daemon does not depend on it.
 /// </summary>
 public sealed class ServiceManager
 {
     private const string SocketVariable = "NOTIFY_SOCKET";
     private const long MicrosecondsPerSecond = 1_000_000;
 
-    /// <summary>systemd drops a message of more than 4096 bytes whole, READY with it.</summary>
+    /// <summary>systemd drops a message of more than 4096 bytes entirely, including READY.</summary>
     private const int MaxStatusBytes = 2048;
 
     private readonly SystemdNotifier _notifier = new();
@@ -26,10 +26,13 @@ public sealed class ServiceManager
 
     public bool IsEnabled => _notifier.IsEnabled;
 
-    /// <summary>How often systemd wants a sign of life; null for never.</summary>
+    /// <summary>How often to send a watchdog ping, or null if the watchdog is off.</summary>
     public TimeSpan? WatchdogInterval { get; }
 
-    /// <summary>Reads what systemd set, and takes the socket out of the environment, so that no child speaks for the daemon.</summary>
+    /// <summary>
+    /// Reads systemd's variables and removes NOTIFY_SOCKET from the environment, so that no child process can notify on the
+    /// daemon's behalf.
+    /// </summary>
     public static ServiceManager FromEnvironment(ILogger log)
     {
         var interval = IntervalOf(
@@ -45,24 +48,30 @@ public sealed class ServiceManager
 
     public void Status(string status) => Send($"STATUS={OneLine(status)}");
 
-    /// <summary>Configuration is being read again; <see cref="Ready"/> ends it. Type=notify-reload asks for the clock.</summary>
+    /// <summary>
+    /// Reports that a reload has started; <see cref="Ready"/> ends it. Type=notify-reload requires the timestamp.
+    /// </summary>
     public void Reloading() => Send($"RELOADING=1\nMONOTONIC_USEC={MonotonicMicroseconds()}");
 
     public void Stopping() => Send("STOPPING=1");
 
-    /// <summary>The stop takes so much longer from now on.</summary>
+    /// <summary>Extends the stop timeout to this long from now.</summary>
     public void Extend(TimeSpan time) => Send(ExtensionOf(time));
 
-    /// <summary>Gives signs of life until disposed, as long as there is life; without them systemd restarts the daemon.</summary>
-    /// <param name="isAlive">Must answer at once.</param>
-    /// <param name="clock">For the interval.</param>
+    /// <summary>
+    /// Sends watchdog pings until disposed, as long as the daemon is alive. Without them systemd restarts the daemon.
+    /// </summary>
+    /// <param name="isAlive">Must return immediately.</param>
     public IDisposable? SignLife(Func<bool> isAlive, TimeProvider clock) =>
         IsEnabled && WatchdogInterval is { } interval ? clock.CreateTimer(_ => SignLife(isAlive), null, TimeSpan.Zero, interval) : null;
 
-    /// <summary>What tells systemd that a stop may take so long from now on.</summary>
+    /// <summary>Builds the message that extends systemd's stop timeout to this long from now.</summary>
     internal static string ExtensionOf(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"EXTEND_TIMEOUT_USEC={(long)time.TotalMicroseconds}");
 
-    /// <summary>Half of what systemd allows, so that one late sign does no harm; null when it is meant for another process.</summary>
+    /// <summary>
+    /// Returns half of the watchdog timeout, so that one late ping does no harm. Null if the watchdog is meant for another
+    /// process.
+    /// </summary>
     internal static TimeSpan? IntervalOf(string? microseconds, string? pid, int ownPid)
     {
         var forUs = string.IsNullOrEmpty(pid) || pid == ownPid.ToString(CultureInfo.InvariantCulture);
@@ -102,7 +111,7 @@ public sealed class ServiceManager
         }
         catch (SocketException e)
         {
-            _log.Warning("systemd could not be told {Message}: {Reason}", message, e.Message);
+            _log.Warning("Could not send {Message} to systemd: {Reason}", message, e.Message);
         }
     }
 }

@@ -4,9 +4,9 @@ using System.Runtime.Versioning;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// The local socket's place in the file system. A lock file beside it tells a living daemon from one that was killed and
-/// left its socket behind. The socket is bound under another name, given its mode and group, and only then renamed, so
-/// that at no time it is open to more people than it should be.
+/// Manages the file of the local socket. A lock file next to it distinguishes a running daemon from a killed one that left its
+/// socket behind. The socket is bound under a temporary name, given its mode and group, and only then renamed, so that its
+/// permissions are never too wide.
 /// </summary>
 [SupportedOSPlatform("linux")]
 public sealed class SocketFile : IDisposable
@@ -27,10 +27,9 @@ public sealed class SocketFile : IDisposable
 
     public string Path { get; }
 
-    /// <summary>Makes sure that no other daemon serves this socket.</summary>
-    /// <param name="path">Where clients look for it.</param>
-    /// <param name="group">Whose members may connect; null for pryvd where that group exists.</param>
-    /// <exception cref="StartupException">Another daemon serves it, or something else stands there.</exception>
+    /// <summary>Locks the socket path, so that no other daemon serves it.</summary>
+    /// <param name="group">The group whose members may connect. Null means the group pryvd, if it exists.</param>
+    /// <exception cref="StartupException">Another daemon serves the socket, or the path is another kind of file.</exception>
     public static SocketFile Take(string path, string? group)
     {
         try
@@ -44,12 +43,12 @@ public sealed class SocketFile : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new StartupException($"The socket {path} cannot be made: {e.Message} May this user write to the folder?", e);
+            throw new StartupException($"The socket {path} cannot be created: {e.Message} May this user write to the folder?", e);
         }
     }
 
-    /// <summary>A listening socket, reachable at <see cref="Path"/> from now on with mode 0660. The caller owns it.</summary>
-    /// <exception cref="StartupException">It cannot be bound or given to its group.</exception>
+    /// <summary>Creates a listening socket at <see cref="Path"/> with mode 0660. The caller owns it.</summary>
+    /// <exception cref="StartupException">The socket cannot be bound, or its group cannot be set.</exception>
     public Socket Bind()
     {
         var temporary = Path + ".new";
@@ -76,7 +75,7 @@ public sealed class SocketFile : IDisposable
         }
     }
 
-    /// <summary>Removes the socket and lets another daemon have its place.</summary>
+    /// <summary>Removes the socket and releases the lock.</summary>
     public void Dispose()
     {
         File.Delete(Path);
@@ -87,7 +86,7 @@ public sealed class SocketFile : IDisposable
     {
         if (FileFacts.OfPath(path) is { IsSocket: false })
         {
-            throw new StartupException($"{path} exists and is no socket, so it is left alone. Move it away, or set another --socket.");
+            throw new StartupException($"{path} exists and is not a socket, so it is left alone. Move it away, or set another --socket.");
         }
     }
 }

@@ -12,7 +12,7 @@ internal static class SocketGroup
 
     private static readonly Lock OneAtATime = new();
 
-    /// <summary>The number of a group; null when there is none of that name.</summary>
+    /// <summary>Returns the gid, or null if the group does not exist.</summary>
     public static uint? Find(string name)
     {
         lock (OneAtATime)
@@ -23,8 +23,8 @@ internal static class SocketGroup
         }
     }
 
-    /// <summary>Gives a socket to the configured group, or to the default one where there is one.</summary>
-    /// <exception cref="StartupException">A group was configured and is unknown, or may not be given.</exception>
+    /// <summary>Sets the socket's group to the configured one, or to the default group if that exists.</summary>
+    /// <exception cref="StartupException">The configured group does not exist or cannot be set.</exception>
     public static void Give(string path, string? configured)
     {
         var group = Find(configured ?? Default);
@@ -33,10 +33,10 @@ internal static class SocketGroup
             throw new StartupException($"The group '{configured}' of the socket does not exist. Create it (groupadd {configured}), or set socket_group.");
         }
 
-        // Without privileges the default group may be out of reach; the socket then stays with the daemon's own group.
+        // Without privileges, setting the default group may fail. The socket then keeps the daemon's own group.
         if (group is { } id && Libc.ChangeOwner(path, uint.MaxValue, id) != 0 && configured is not null)
         {
-            throw new StartupException($"The socket cannot be given to group '{configured}': {Libc.LastError()}. Start as root or as a member of it.");
+            throw new StartupException($"The group of the socket cannot be set to '{configured}': {Libc.LastError()}. Start as root or as a member of that group.");
         }
     }
 }

@@ -1,6 +1,6 @@
 namespace Pryvd.Hosting;
 
-/// <summary>The daemon cannot start here and now; the message says what, why and what to do.</summary>
+/// <summary>The daemon cannot start. The message says what failed, why, and what to do.</summary>
 public sealed class StartupException : Exception
 {
     public StartupException(string message)

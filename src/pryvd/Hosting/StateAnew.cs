@@ -1,8 +1,8 @@
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// How a node gets its state anew from its peers. The data folder also has the homes of instances, which are nowhere else, so no advice may be to delete or
-/// move the folder as a whole.
+/// Instructions for fetching a node's state again from its peers. The data folder also holds the homes of instances, which exist
+/// nowhere else, so the advice must never be to delete or move the whole folder.
 /// </summary>
 internal static class StateAnew
 {
@@ -11,6 +11,6 @@ internal static class StateAnew
     {
         var observer = Path.Combine(folder, "observer");
         return $"stop pryvd, move {(File.Exists(observer) ? observer : Path.Combine(folder, "log"))}, {folder}/CURRENT and {folder}/state-*.db* away, leave everything else there "
-            + "(homes/ has the data of instances), and start pryvd: it comes back and gets its state from its peers.";
+            + "(homes/ has the data of instances), and start pryvd: it rejoins and gets its state from its peers.";
     }
 }

@@ -4,7 +4,9 @@ using Serilog.Formatting;
 
 namespace Pryvd.Hosting;
 
-/// <summary>The log for people: time, level, category where the level does not tell it, message, and the exception below it.</summary>
+/// <summary>
+/// Formats the log for humans: time, level, category (unless the level implies it) and message, with any exception below.
+/// </summary>
 internal sealed class TextLineFormatter(bool colours, bool hasTime = true) : ITextFormatter
 {
     private const string Reset = "\u001b[0m";

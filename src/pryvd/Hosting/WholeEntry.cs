@@ -4,8 +4,8 @@ using Serilog.Parsing;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// All that an entry of the log says, as one value. For entries that come by the thousand each second: a property for each part, as templates
-/// have them, is some fifteen objects an entry.
+/// A log entry stored as a single property value. Used for entries that occur thousands of times per second, where a message
+/// template would allocate about fifteen objects each.
 /// </summary>
 internal abstract class WholeEntry : LogEventPropertyValue
 {
@@ -15,16 +15,16 @@ internal abstract class WholeEntry : LogEventPropertyValue
 
     public abstract string Message { get; }
 
-    /// <summary>Writes the parts as members of a JSON object, without its braces.</summary>
+    /// <summary>Writes the entry's fields as members of a JSON object, without the braces.</summary>
     public abstract void WriteProperties(TextWriter json);
 
     public override void Render(TextWriter output, string? format = null, IFormatProvider? formatProvider = null) => output.Write(Message);
 
-    /// <summary>The one that an entry consists of, or null.</summary>
+    /// <summary>Returns the compact entry of a log event, or null for an ordinary event.</summary>
     public static WholeEntry? Of(LogEvent entry) =>
         ReferenceEquals(entry.MessageTemplate, Template) ? (WholeEntry)entry.Properties[Name] : null;
 
-    /// <param name="category">The property that names it.</param>
+    /// <param name="category">The category property.</param>
     public LogEvent At(DateTimeOffset time, LogEventLevel level, LogEventProperty category) =>
         new(time, level, exception: null, Template, [category, new LogEventProperty(Name, this)]);
 }

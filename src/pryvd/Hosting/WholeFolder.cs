@@ -5,16 +5,16 @@ using System.Runtime.Versioning;
 namespace Pryvd.Hosting;
 
 /// <summary>
-/// A folder with all that is in it. It may hold what instances and their users made, and .NET cannot read or delete files whose names are not UTF-8.
-/// Links are not followed.
+/// Recursive operations on a folder, using external tools, because instances may create file names that are not UTF-8 and .NET
+/// cannot read or delete those. Symbolic links are not followed.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal static class WholeFolder
 {
-    /// <summary>There may be a complaint for each file.</summary>
+    /// <summary>The tools may print an error for every file.</summary>
     private const int MostWords = 500;
 
-    /// <summary>In which 'find' counts.</summary>
+    /// <summary>The block size that 'find' reports in.</summary>
     private const int BytesOfBlock = 512;
 
     /// <exception cref="IOException">A file system is mounted in the folder, or the deletion is incomplete.</exception>
@@ -29,12 +29,14 @@ internal static class WholeFolder
         Run(["rm", "-rf", "--one-file-system", "--", folder], $"{folder} could not be deleted");
     }
 
-    /// <summary>Makes it all a user's, the folder itself last. A file that has names elsewhere, too, stays as it is.</summary>
-    /// <param name="folder">The folder.</param>
-    /// <param name="user">Its number.</param>
-    /// <param name="group">Its number.</param>
-    /// <param name="copies">Folders of the daemon where files of this one may have further names.</param>
-    /// <exception cref="IOException">Something of it is as it was.</exception>
+    /// <summary>
+    /// Changes the owner of all content, and of the folder itself last. Files with hard links outside the folder are left
+    /// unchanged.
+    /// </summary>
+    /// <param name="user">The uid.</param>
+    /// <param name="group">The gid.</param>
+    /// <param name="copies">Folders of the daemon that may contain hard links to the files.</param>
+    /// <exception cref="IOException">Some of the content could not be changed.</exception>
     public static void Give(string folder, uint user, uint group, params IEnumerable<string> copies)
     {
         if (new OwnedNames(folder, copies) is { HasOthers: true } names)
@@ -51,15 +53,15 @@ internal static class WholeFolder
         Run(["chown", "-hRP", "--", string.Create(CultureInfo.InvariantCulture, $"{user}:{group}"), folder], NotGiven(folder));
     }
 
-    /// <summary>Makes what belongs to one user and group another one's, the folder itself last.</summary>
-    /// <exception cref="IOException">Something of it is as it was.</exception>
+    /// <summary>Changes only the files that have the previous owner or group, and the folder itself last.</summary>
+    /// <exception cref="IOException">Some of the content could not be changed.</exception>
     public static void Give(string folder, FileFacts former, uint user, uint group)
     {
         Run(["chown", "-hRP", $"--from={former.Owner}", "--", $"{user}", folder], NotGiven(folder));
         Run(["chown", "-hRP", $"--from=:{former.Group}", "--", $":{group}", folder], NotGiven(folder));
     }
 
-    private static string NotGiven(string folder) => $"{folder} could not be given to the user that the component runs as";
+    private static string NotGiven(string folder) => $"The owner of {folder} could not be changed to the user that the component runs as";
 
     private static void Run(string[] command, string failed)
     {
@@ -72,11 +74,14 @@ internal static class WholeFolder
         }
     }
 
-    /// <summary>What it takes of its disk, in bytes. Files that are made or deleted meanwhile may be missing: 'du' crashes where a folder takes the place of a file.</summary>
-    /// <exception cref="IOException">It cannot be read.</exception>
+    /// <summary>
+    /// Returns the disk usage in bytes. Files that are created or deleted in the meantime may be missed. Uses 'find', because
+    /// 'du' crashes if a folder replaces a file while it runs.
+    /// </summary>
+    /// <exception cref="IOException">The folder cannot be read.</exception>
     public static long Size(string folder)
     {
-        // A file with several names counts once.
+        // A file with several hard links counts once.
         using var find = Process.Start(new ProcessStartInfo("find", [folder, "-ignore_readdir_race", "(", "-type", "d", "-o", "-links", "1", ")", "-printf", @"%b\n", "-o", "-printf", @"%b %D:%i\n"])
         {
             RedirectStandardOutput = true,
@@ -88,7 +93,14 @@ internal static class WholeFolder
         while (find.StandardOutput.ReadLine() is { } line)
         {
             isThere = true;
-            blocks += line.Split(' ') is [var size, var file] ? seen.Add(file) ? Number(size) : 0 : Number(line);
+            if (line.Split(' ') is [var size, var file])
+            {
+                blocks += seen.Add(file) ? Number(size) : 0;
+            }
+            else
+            {
+                blocks += Number(line);
+            }
         }
 
         find.WaitForExit();

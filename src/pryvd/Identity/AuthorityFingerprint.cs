@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Pryvd.Identity;
 
-/// <summary>SHA-256 of an authority's certificate: what a joiner knows of a cluster before it has spoken to it.</summary>
+/// <summary>The SHA-256 hash of an authority's certificate. It lets a joining node verify the cluster on first contact.</summary>
 public sealed class AuthorityFingerprint : IEquatable<AuthorityFingerprint>
 {
     private const int Length = 32;
@@ -17,7 +17,7 @@ public sealed class AuthorityFingerprint : IEquatable<AuthorityFingerprint>
 
     public static AuthorityFingerprint OfEncoded(ReadOnlySpan<byte> der) => new(SHA256.HashData(der));
 
-    /// <summary>Reads the form that <see cref="ToString"/> writes; null when it is anything else.</summary>
+    /// <summary>Parses the format that <see cref="ToString"/> writes. Returns null for anything else.</summary>
     public static AuthorityFingerprint? Parse(ReadOnlySpan<char> text)
     {
         var decoded = new byte[Length];

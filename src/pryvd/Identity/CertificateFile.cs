@@ -5,7 +5,7 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Identity;
 
-/// <summary>Files of the identity that hold no secret: certificates (PEM), readable by everybody.</summary>
+/// <summary>Reads and writes the public files of the identity: PEM certificates, readable by all users.</summary>
 internal static class CertificateFile
 {
     public const UnixFileMode Public =
@@ -14,7 +14,7 @@ internal static class CertificateFile
     public static void Write(string path, byte[] der) =>
         DurableFile.Write(path, Encoding.ASCII.GetBytes(PemEncoding.WriteString("CERTIFICATE", der) + "\n"), Public);
 
-    /// <exception cref="IdentityException">The file cannot be read or is no certificate.</exception>
+    /// <exception cref="IdentityException">The file cannot be read or is not a certificate.</exception>
     public static X509Certificate2 Read(string path)
     {
         try

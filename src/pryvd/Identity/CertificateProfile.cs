@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Pryvd.Identity;
 
-/// <summary>What stands in the cluster's certificates, and how it is read back. RFC 5280 names the extensions.</summary>
+/// <summary>Writes and reads the extensions of the cluster's certificates (RFC 5280).</summary>
 internal static class CertificateProfile
 {
     public const string ServerUse = "1.3.6.1.5.5.7.3.1";
@@ -12,14 +12,14 @@ internal static class CertificateProfile
 
     private const string EcPublicKey = "1.2.840.10045.2.1";
 
-    // An extension of our own under 2.25 (an id from a UUID needs no registration): the authority's certificate, carried
-    // in every node's. .NET leaves a self-signed root out of the handshake, and a joiner that knows nothing but the
-    // root's fingerprint could not find the key that signed the certificate it is shown.
+    // A private extension that embeds the authority's certificate in every node certificate (an OID under 2.25 is derived from a
+    // UUID and needs no registration). .NET omits a self-signed root from the handshake, so a joining node that knows only the
+    // root's fingerprint could not otherwise verify the signature.
     private const string CarriedAuthority = "2.25.247413640178713098114236874226530942573";
 
     private static readonly Asn1Tag UriTag = new(TagClass.ContextSpecific, 6);
 
-    // The named curve P-256 as it stands in the key's parameters: OBJECT IDENTIFIER 1.2.840.10045.3.1.7.
+    // The DER encoding of the named curve P-256 in the key's parameters: OBJECT IDENTIFIER 1.2.840.10045.3.1.7.
     private static readonly byte[] P256 = [0x06, 0x08, 0x2A, 0x86, 0x48, 0xCE, 0x3D, 0x03, 0x01, 0x07];
 
     public static bool IsP256(PublicKey key) =>
@@ -60,7 +60,9 @@ internal static class CertificateProfile
         }
     }
 
-    /// <summary>The serial number as the replicated state writes it: revocation compares text.</summary>
+    /// <summary>
+    /// Returns the serial number in the format of the replicated state, because revocation compares it as text.
+    /// </summary>
     public static string SerialOf(X509Certificate2 certificate) => certificate.SerialNumber.ToLowerInvariant();
 
     public static bool Allows(X509Certificate2 certificate, string use) =>

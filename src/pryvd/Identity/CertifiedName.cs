@@ -1,8 +1,8 @@
 namespace Pryvd.Identity;
 
 /// <summary>
-/// Whom a certificate names: a node of a cluster. Both ids are 1 to 63 lower-case letters, digits and hyphens, as a DNS
-/// label, since the node's id is also the certificate's DNS name.
+/// The subject of a certificate: a node of a cluster. Both ids are valid DNS labels of 1 to 63 lower-case letters, digits and
+/// hyphens, because the node id is also the certificate's DNS name.
 /// </summary>
 public sealed record CertifiedName
 {

@@ -4,8 +4,8 @@ using System.Security.Cryptography.X509Certificates;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// The cluster's own certificate authority: a P-256 key and its self-signed certificate. Only voters hold the key. It
-/// decides every name in what it issues; a request contributes nothing but its public key.
+/// The cluster's own certificate authority: a P-256 key and its self-signed certificate. Only voters hold the key. The authority
+/// sets all names in the certificates that it issues; only the public key is taken from a request.
 /// </summary>
 public sealed class ClusterAuthority : IDisposable
 {
@@ -35,8 +35,8 @@ public sealed class ClusterAuthority : IDisposable
 
     public AuthorityFingerprint Fingerprint => AuthorityFingerprint.Of(Certificate);
 
-    /// <summary>Makes the authority of a new cluster.</summary>
-    /// <exception cref="ArgumentException">The name is empty or longer than 50 characters, or the id is none.</exception>
+    /// <summary>Creates the authority of a new cluster.</summary>
+    /// <exception cref="ArgumentException">The name is empty or longer than 50 characters, or the id is invalid.</exception>
     public static ClusterAuthority Create(string clusterName, string clusterId, DateTimeOffset now)
     {
         if (clusterName.Length is 0 or > MaxClusterNameLength || !CertifiedName.IsId(clusterId))
@@ -49,29 +49,29 @@ public sealed class ClusterAuthority : IDisposable
         return new ClusterAuthority(key, SelfSign(key, clusterName, clusterId, now), clusterId);
     }
 
-    /// <summary>Takes up the authority from its certificate and its key out of custody (PKCS#8).</summary>
-    /// <exception cref="IdentityException">The certificate is no authority's, or the key is not its own.</exception>
+    /// <summary>Loads the authority from its certificate and its stored private key (PKCS#8).</summary>
+    /// <exception cref="IdentityException">The certificate is not an authority's, or the key does not match it.</exception>
     public static ClusterAuthority Load(byte[] certificateDer, ReadOnlySpan<byte> privateKey)
     {
         var certificate = LoadCertificate(certificateDer);
         var key = PrivateKeys.ReadSigning(privateKey, "the authority's key");
         if (!PrivateKeys.Match(key, certificate))
         {
-            throw new IdentityException("The authority's key and certificate do not belong together; restore custody from another voter.");
+            throw new IdentityException("The authority's key does not match its certificate; restore identity/custody/ from another voter.");
         }
 
         return new ClusterAuthority(key, certificate, ClusterIdOf(certificate));
     }
 
-    /// <summary>The cluster that an authority's certificate stands for.</summary>
+    /// <summary>Returns the cluster id from an authority's certificate.</summary>
     /// <exception cref="IdentityException">The certificate is not that of a pryvd authority.</exception>
     public static string ClusterIdOf(X509Certificate2 certificate) =>
         CertificateProfile.Uris(certificate) is [var uri] && CertifiedName.ParseAuthority(uri) is { } clusterId
             ? clusterId
             : throw new IdentityException($"The certificate {certificate.Subject} is not that of a pryvd cluster's authority.");
 
-    /// <summary>Certifies the key of a request for a node.</summary>
-    /// <exception cref="IdentityException">The request is malformed, forged or of another kind of key.</exception>
+    /// <summary>Issues a node certificate for the key in the request.</summary>
+    /// <exception cref="IdentityException">The request is malformed, forged or has an unsupported key type.</exception>
     public IssuedCertificate Issue(byte[] request, CertifiedName name, TimeSpan validity, DateTimeOffset now)
     {
         RequireOwnName(name);
@@ -81,7 +81,9 @@ public sealed class ClusterAuthority : IDisposable
         return new IssuedCertificate(certificate.RawData, CertificateProfile.SerialOf(certificate), read.KeyHash, certificate.NotAfter);
     }
 
-    /// <summary>The private key as PKCS#8, for custody only. The caller wipes it after use.</summary>
+    /// <summary>
+    /// Exports the private key as PKCS#8, only for storing or transferring the cluster keys. The caller wipes it after use.
+    /// </summary>
     public byte[] ExportKey() => _key.ExportPkcs8PrivateKey();
 
     public void Dispose()
@@ -121,7 +123,8 @@ public sealed class ClusterAuthority : IDisposable
         var request = new CertificateRequest(subject.Build(), publicKey, HashAlgorithmName.SHA256);
         CertificateProfile.AddForNode(request, name, Certificate);
 
-        // The authority's own dates bound nothing: they are wrong for good where the cluster was made by a wrong clock.
+        // The authority's own validity period is deliberately not applied: it is permanently wrong if the cluster was created
+        // with a wrong clock.
         return request.Create(
             Certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(_key), now - Backdating, now + validity, NewSerial());
     }
@@ -143,9 +146,9 @@ public sealed class ClusterAuthority : IDisposable
     }
 }
 
-/// <summary>A node's certificate as the authority gave it.</summary>
-/// <param name="Der">The certificate itself.</param>
-/// <param name="Serial">Lower-case hexadecimal, the name under which it is revoked.</param>
+/// <summary>A node certificate as issued by the authority.</summary>
+/// <param name="Der">The DER-encoded certificate.</param>
+/// <param name="Serial">In lower-case hexadecimal, as used for revocation.</param>
 /// <param name="KeyHash">SHA-256 of the certified public key.</param>
-/// <param name="NotAfter">From then on it is good for asking for a new one only.</param>
+/// <param name="NotAfter">After this time, the certificate can only be used to request a new one.</param>
 public sealed record IssuedCertificate(byte[] Der, string Serial, byte[] KeyHash, DateTimeOffset NotAfter);

@@ -3,8 +3,10 @@ using System.Text.Json.Serialization;
 
 namespace Pryvd.Identity;
 
-/// <summary>cluster.json: which cluster this node belongs to and as whom. It is written last, so its presence says that
-/// all the rest of the identity is there.</summary>
+/// <summary>
+/// The file cluster.json, with the ids and names of this node and its cluster. It is written last, so its presence means that the
+/// identity is complete.
+/// </summary>
 public sealed record ClusterFile(
     [property: JsonRequired] string ClusterId,
     [property: JsonRequired] string ClusterName,
@@ -16,7 +18,7 @@ public sealed record ClusterFile(
 
     public byte[] Write() => [.. JsonSerializer.SerializeToUtf8Bytes(this, ClusterFileFormat.Default.ClusterFile), (byte)'\n'];
 
-    /// <exception cref="IdentityException">It is not what <see cref="Write"/> wrote.</exception>
+    /// <exception cref="IdentityException">The content is not in the format that <see cref="Write"/> produces.</exception>
     public static ClusterFile Read(ReadOnlySpan<byte> json, string path)
     {
         try
@@ -36,7 +38,7 @@ public sealed record ClusterFile(
     }
 }
 
-/// <summary>Generated: to find out a type's form by reflection takes longer than all else that is done with the file.</summary>
+/// <summary>Source-generated, because reflection would take longer than everything else that is done with the file.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, WriteIndented = true)]
 [JsonSerializable(typeof(ClusterFile))]
 internal sealed partial class ClusterFileFormat : JsonSerializerContext;

@@ -10,7 +10,7 @@ public sealed class ClusterSealing : IDisposable
 {
     public const int KeyBytes = 32;
 
-    /// <summary>How much longer a sealed value is.</summary>
+    /// <summary>The size that sealing adds to a value.</summary>
     public const int AddedBytes = HeaderBytes + SealBox.TagBytes;
 
     private const byte Kind = 2;
@@ -28,7 +28,7 @@ public sealed class ClusterSealing : IDisposable
     {
         if (key.Length != KeyBytes)
         {
-            throw new IdentityException($"The cluster's sealing key has {key.Length} bytes instead of {KeyBytes}; restore custody from another voter.");
+            throw new IdentityException($"The cluster's sealing key has {key.Length} bytes instead of {KeyBytes}; restore identity/custody/ from another voter.");
         }
 
         _key = key.ToArray();
@@ -47,7 +47,8 @@ public sealed class ClusterSealing : IDisposable
             [SealBox.Version, Kind, .. _keyId, .. salt], new Derivation(_key, salt, Info), plaintext, context);
     }
 
-    /// <exception cref="SealException">Truncated, changed, under another key or for another variable.</exception>
+    /// <exception cref="SealException">The envelope is truncated, modified, or sealed under another key or for another
+    /// variable.</exception>
     public byte[] Open(ReadOnlySpan<byte> envelope, SealContext context)
     {
         SealBox.RequireEnvelope(envelope, HeaderBytes, Kind);
@@ -55,7 +56,7 @@ public sealed class ClusterSealing : IDisposable
         {
             throw new SealException(
                 SealFault.OtherKey,
-                $"The value was sealed under key {Convert.ToHexStringLower(envelope[2..SaltOffset])}, this node holds {Convert.ToHexStringLower(_keyId)}; restore custody from another voter.");
+                $"The value was sealed under key {Convert.ToHexStringLower(envelope[2..SaltOffset])}, this node holds {Convert.ToHexStringLower(_keyId)}; restore identity/custody/ from another voter.");
         }
 
         return SealBox.Open(envelope, HeaderBytes, new Derivation(_key, envelope[SaltOffset..HeaderBytes], Info), context);

@@ -2,17 +2,18 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Identity;
 
-/// <summary>identity/custody/, on voters only: the authority's key and the cluster's sealing key.</summary>
+/// <summary>Stores the authority's key and the cluster's sealing key in identity/custody/. Only voters have them.</summary>
 public sealed class CustodyFolder(string path)
 {
-    // Written last: where it is, the other one is too.
+    // Written last, so its presence implies that the other file exists too.
     private readonly string _sealingPath = Path.Combine(path, "cluster-sealing.key");
     private readonly string _authorityPath = Path.Combine(path, "ca.key");
 
     public bool Exists => File.Exists(_sealingPath);
 
-    /// <summary>Keeps the keys, after making sure that they are those of this cluster.</summary>
-    /// <exception cref="IdentityException">The authority's key is not the certificate's, or the sealing key is malformed.</exception>
+    /// <summary>Stores the keys after verifying that they belong to this cluster.</summary>
+    /// <exception cref="IdentityException">The authority's key does not match the certificate, or the sealing key is
+    /// malformed.</exception>
     public void Store(CustodyKeys keys, byte[] authorityCertificate)
     {
         using var authority = ClusterAuthority.Load(authorityCertificate, keys.AuthorityKey);
@@ -25,7 +26,7 @@ public sealed class CustodyFolder(string path)
     /// <exception cref="IdentityException">A file is missing, damaged or open to others.</exception>
     public CustodyKeys Load() => new(KeyFile.ReadKey(_authorityPath), KeyFile.Read(_sealingPath));
 
-    /// <summary>Forgets the keys: this node is no voter any more.</summary>
+    /// <summary>Deletes the keys when this node is no longer a voter.</summary>
     public void Drop()
     {
         if (Directory.Exists(path))

@@ -14,10 +14,10 @@ public sealed class CustodyKeys(byte[] authorityKey, byte[] sealingKey) : IDispo
 
     public ReadOnlySpan<byte> SealingKey => sealingKey;
 
-    /// <summary>Wraps both for the operator's recovery key.</summary>
-    /// <param name="recoveryKey">SubjectPublicKeyInfo, as the cluster's first command records it.</param>
-    /// <param name="clusterId">The keys open as those of this cluster only.</param>
-    /// <exception cref="SealException">The key is no P-256 key.</exception>
+    /// <summary>Encrypts both keys for the operator's recovery key.</summary>
+    /// <param name="recoveryKey">SubjectPublicKeyInfo, as recorded by the cluster's first command.</param>
+    /// <param name="clusterId">The keys can be unwrapped only for this cluster.</param>
+    /// <exception cref="SealException">The recovery key is not a P-256 key.</exception>
     public byte[] WrapFor(ReadOnlySpan<byte> recoveryKey, string clusterId)
     {
         var plain = ToMessage().ToByteArray();
@@ -31,7 +31,7 @@ public sealed class CustodyKeys(byte[] authorityKey, byte[] sealingKey) : IDispo
         }
     }
 
-    /// <exception cref="SealException">It was changed, or wrapped for another recovery key or cluster.</exception>
+    /// <exception cref="SealException">The data was modified, or wrapped for another recovery key or cluster.</exception>
     public static CustodyKeys Unwrap(RecoveryKey recoveryKey, ReadOnlySpan<byte> wrapped, string clusterId)
     {
         var plain = recoveryKey.Open(wrapped, SealContext.Custody(clusterId));
@@ -41,7 +41,7 @@ public sealed class CustodyKeys(byte[] authorityKey, byte[] sealingKey) : IDispo
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new SealException(SealFault.Unknown, "The wrapped keys opened, but are not written as this build reads them.", e);
+            throw new SealException(SealFault.Unknown, "The wrapped keys were decrypted, but this build cannot read their format.", e);
         }
         finally
         {
@@ -49,7 +49,7 @@ public sealed class CustodyKeys(byte[] authorityKey, byte[] sealingKey) : IDispo
         }
     }
 
-    /// <summary>The form in which a voter hands them to the next one, over peer TLS.</summary>
+    /// <summary>Builds the message in which a voter sends the keys to a new voter, over peer TLS.</summary>
     public TakeCustodyRequest ToMessage() =>
         new() { AuthorityKey = ByteString.CopyFrom(authorityKey), SealingKey = ByteString.CopyFrom(sealingKey) };
 

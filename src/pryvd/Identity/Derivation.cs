@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 
 namespace Pryvd.Identity;
 
-/// <summary>From what an envelope's key and nonce are derived by HKDF-SHA256 (RFC 5869).</summary>
+/// <summary>The inputs from which HKDF-SHA256 (RFC 5869) derives an envelope's key and nonce.</summary>
 /// <param name="secret">Input key material.</param>
 /// <param name="salt">Fresh for each envelope.</param>
 /// <param name="info">Separates the uses of one secret.</param>

@@ -2,16 +2,16 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Pryvd.Identity;
 
-/// <summary>Whether the files of an identity belong together.</summary>
+/// <summary>Checks that the files of an identity belong together.</summary>
 internal static class IdentityChecks
 {
-    /// <exception cref="IdentityException">They do not.</exception>
+    /// <exception cref="IdentityException">The files do not match.</exception>
     public static void Require(ClusterFile cluster, X509Certificate2 certificate, X509Certificate2 authority, string folder)
     {
         if (ClusterAuthority.ClusterIdOf(authority) != cluster.ClusterId)
         {
             throw new IdentityException(
-                $"In {folder}, ca.crt is of cluster {ClusterAuthority.ClusterIdOf(authority)} and cluster.json of {cluster.ClusterId}; restore both from one backup.");
+                $"In {folder}, ca.crt belongs to cluster {ClusterAuthority.ClusterIdOf(authority)} and cluster.json to {cluster.ClusterId}; restore both from one backup.");
         }
 
         var check = new PeerCertificates(authority, _ => false).CheckServer(certificate, cluster.NodeId);

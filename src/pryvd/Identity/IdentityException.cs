@@ -1,6 +1,6 @@
 namespace Pryvd.Identity;
 
-/// <summary>Keys, certificates or tokens cannot be used as they are; the message says what, why and what to do.</summary>
+/// <summary>A key, certificate or token cannot be used. The message says what failed, why, and what to do.</summary>
 public sealed class IdentityException : Exception
 {
     public IdentityException(string message)

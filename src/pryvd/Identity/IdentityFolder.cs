@@ -5,12 +5,11 @@ using Pryvd.Hosting;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// identity/: keys, certificates and names of this node. Every file is replaced whole; the order of writes makes each
-/// crash in between either "no identity yet" (the join is repeated with the same key) or a whole one.
+/// The folder identity/, with this node's keys, certificates and names. Every file is replaced atomically, in an order such that
+/// a crash leaves either a complete identity or none yet, in which case the join is repeated with the same key.
 /// </summary>
 public sealed class IdentityFolder(string path)
 {
-    /// <summary>The folder itself.</summary>
     public string Path { get; } = System.IO.Path.GetFullPath(path);
 
     /// <summary>Whether this node belongs to a cluster.</summary>
@@ -31,12 +30,12 @@ public sealed class IdentityFolder(string path)
     private string SealingKeyPath => In("sealing.key");
 
     /// <summary>
-    /// The key to ask the next certificate for. It stays the same until that certificate is installed, because a token is
-    /// bound to the key of its first use: a join that crashed can be repeated.
+    /// Returns the key for the next certificate request. It stays the same until that certificate is installed, because a token
+    /// is bound to the key of its first use. A join that crashed can therefore be repeated.
     /// </summary>
     public ECDsa NextKey() => PrivateKeys.ReadSigning(ReadOrMake(NextKeyPath, MakeSigningKey), NextKeyPath);
 
-    /// <summary>The key that secrets for this node are sealed to; made at first use, then kept.</summary>
+    /// <summary>Returns the key that secrets for this node are sealed to. It is created on first use.</summary>
     public ECDiffieHellman SealingKey() => PrivateKeys.ReadAgreement(ReadOrMake(SealingKeyPath, MakeAgreementKey), SealingKeyPath);
 
     /// <summary>Completes an init or a join; the certificate must be for <see cref="NextKey"/>.</summary>
@@ -49,7 +48,7 @@ public sealed class IdentityFolder(string path)
         TakeUpNextKey();
     }
 
-    /// <summary>Puts a renewed certificate, for <see cref="NextKey"/>, in the place of the old one.</summary>
+    /// <summary>Replaces the certificate with a renewed one, which must be for <see cref="NextKey"/>.</summary>
     public void InstallRenewed(byte[] certificate)
     {
         CertificateFile.Write(CertificatePath, certificate);
@@ -70,10 +69,10 @@ public sealed class IdentityFolder(string path)
     }
 
     /// <summary>
-    /// Ends this node's membership on its own disk. The copy, if one is asked for, leaves out custody: who left must not
-    /// hold the authority's key.
+    /// Deletes this node's identity. The optional copy excludes the cluster keys, because a node that has left must not keep the
+    /// authority's key.
     /// </summary>
-    /// <exception cref="IdentityException">The place for the copy is taken.</exception>
+    /// <exception cref="IdentityException">The destination of the copy already exists.</exception>
     public void Wipe(string? keepCopyTo)
     {
         if (!Directory.Exists(Path))
@@ -86,7 +85,7 @@ public sealed class IdentityFolder(string path)
             CopyTo(keepCopyTo);
         }
 
-        // Without cluster.json it is no identity any more, whatever a crash leaves of the rest.
+        // Delete cluster.json first: without it, whatever a crash leaves behind is not an identity.
         DurableFile.Delete(ClusterPath);
         Custody.Drop();
         foreach (var file in Directory.GetFiles(Path))
@@ -102,7 +101,7 @@ public sealed class IdentityFolder(string path)
             return key;
         }
 
-        // A crash came after the certificate was written and before its key was renamed.
+        // The daemon crashed after writing the certificate and before renaming its key.
         if (File.Exists(NextKeyPath) && Matching(NextKeyPath, certificate) is { } next)
         {
             TakeUpNextKey();
@@ -142,7 +141,7 @@ public sealed class IdentityFolder(string path)
     {
         if (Directory.Exists(target))
         {
-            throw new IdentityException($"The identity cannot be kept in {target}: it exists already. Move it away first.");
+            throw new IdentityException($"The identity cannot be kept in {target}: that folder already exists. Move it away first.");
         }
 
         DurableFile.CreateFolder(target);

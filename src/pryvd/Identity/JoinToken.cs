@@ -6,8 +6,8 @@ using System.Text;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// What admits one node: pryvd1.ID.SECRET.FINGERPRINT.CHECK. The fingerprint lets the joiner know the cluster before it
-/// shows the secret; the check tells a typing error from a token that is wrong. <see cref="ToString"/> hides the secret.
+/// A token that lets one node join: pryvd1.ID.SECRET.FINGERPRINT.CHECK. The fingerprint lets the node verify the cluster before
+/// it reveals the secret. The checksum distinguishes a typo from a wrong token. <see cref="ToString"/> hides the secret.
 /// </summary>
 public sealed class JoinToken
 {
@@ -20,7 +20,7 @@ public sealed class JoinToken
     private const int CheckLength = 8;
     private const int MaxLength = 256;
 
-    // Of a token that lost its dots, no more than this may come back in a message.
+    // Messages echo at most this many characters, so that a token without its dots does not leak the secret.
     private const int ShownLength = 8;
 
     private readonly string _secret;
@@ -44,9 +44,9 @@ public sealed class JoinToken
         Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(SecretBytes)),
         authority);
 
-    /// <summary>The token of one request: whoever of the voters answers its retry makes the same one again.</summary>
-    /// <param name="clusterKey">The cluster's sealing key; without it nothing of the token can be told from the request id.</param>
-    /// <param name="requestId">Random, so each request has a token of its own.</param>
+    /// <summary>Derives the token from a request id, so that any voter that answers a retry produces the same token.</summary>
+    /// <param name="clusterKey">The cluster's sealing key. Without it, the request id reveals nothing about the token.</param>
+    /// <param name="requestId">Random, so each request has its own token.</param>
     public static JoinToken Derive(AuthorityFingerprint authority, ReadOnlySpan<byte> clusterKey, string requestId)
     {
         var bytes = new Derivation(clusterKey, Encoding.ASCII.GetBytes(requestId), Info).Derive(IdLength + SecretBytes);
@@ -56,8 +56,9 @@ public sealed class JoinToken
         return new JoinToken(new string(id), Base64Url.EncodeToString(bytes.AsSpan(IdLength)), authority);
     }
 
-    /// <summary>Reads a token; blanks around it are forgiven.</summary>
-    /// <exception cref="IdentityException">It is truncated, mistyped or of another version; the message says which.</exception>
+    /// <summary>Parses a token, ignoring surrounding white space.</summary>
+    /// <exception cref="IdentityException">The token is truncated, mistyped or of another version; the message says
+    /// which.</exception>
     public static JoinToken Parse(string text)
     {
         var trimmed = text.Trim();
@@ -72,17 +73,17 @@ public sealed class JoinToken
         return new JoinToken(parts[1], parts[2], authority);
     }
 
-    /// <summary>The whole token, for the operator alone.</summary>
+    /// <summary>Returns the full token including the secret. Only for showing to the operator.</summary>
     public string Reveal()
     {
         var body = $"{Prefix}.{Id}.{_secret}.{Authority}";
         return $"{body}.{CheckOf(body)}";
     }
 
-    /// <summary>What the cluster keeps of the secret: it cannot be turned back, and holds for this id only.</summary>
+    /// <summary>The hash that the cluster stores instead of the secret. It is bound to the token's id.</summary>
     public byte[] Hash() => SHA256.HashData(Encoding.ASCII.GetBytes($"pryvd join token v1\0{Id}\0{_secret}"));
 
-    /// <summary>Whether this is the token that was stored, in a time that tells nothing of it.</summary>
+    /// <summary>Compares the token with a stored hash in constant time.</summary>
     public bool Matches(ReadOnlySpan<byte> storedHash) => CryptographicOperations.FixedTimeEquals(Hash(), storedHash);
 
     public override string ToString() => $"{Prefix}.{Id}.***";
@@ -92,9 +93,9 @@ public sealed class JoinToken
         "" => "The join token is empty.",
         { Length: > MaxLength } => $"The join token has {text.Length} characters; a token has at most {MaxLength}.",
         _ when parts[0] != Prefix => PrefixProblem(parts[0]),
-        _ when !text.All(IsTokenCharacter) => "The join token has characters that no token has; copy it again, on one line.",
+        _ when !text.All(IsTokenCharacter) => "The join token contains invalid characters; copy it again, on one line.",
         _ when !HasShape(parts) => "The join token is cut off or has parts missing; copy it again, to the last character.",
-        _ when parts[4] != CheckOf(text[..^(CheckLength + 1)]) => "The join token was mistyped (its check does not hold); copy it again.",
+        _ when parts[4] != CheckOf(text[..^(CheckLength + 1)]) => "The join token was mistyped (its checksum does not match); copy it again.",
         _ => null,
     };
 

@@ -3,7 +3,9 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Identity;
 
-/// <summary>A file that holds a secret: written 0600, and refused at reading when anybody else could have read it.</summary>
+/// <summary>
+/// A file that holds a secret. It is written with mode 0600, and rejected when read if other users have access to it.
+/// </summary>
 internal static class KeyFile
 {
     private const int MaxBytes = 64 * 1024;
@@ -29,7 +31,7 @@ internal static class KeyFile
             : throw new IdentityException($"{path} holds no private key (PKCS#8 PEM); restore it from a backup, or join again with a new token.");
     }
 
-    /// <exception cref="IdentityException">Absent, too large, or open to others.</exception>
+    /// <exception cref="IdentityException">The file is missing, too large, or accessible to other users.</exception>
     public static byte[] Read(string path)
     {
         try
@@ -48,12 +50,12 @@ internal static class KeyFile
         }
     }
 
-    /// <summary>Why a key with such an owner and mode must not be used; null when it may.</summary>
+    /// <summary>Returns why a key with this owner and mode must not be used, or null if it may be.</summary>
     internal static string? Refusal(string path, FileFacts facts, uint user)
     {
         if (facts.Owner != user && facts.Owner != 0)
         {
-            return $"{path} belongs to user {facts.Owner}, and this daemon runs as user {user}: somebody else could replace the key. "
+            return $"{path} belongs to user {facts.Owner}, and this daemon runs as user {user}: another user could replace the key. "
                 + $"If you trust its content: chown {user} {path}";
         }
 

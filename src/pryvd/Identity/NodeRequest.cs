@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Pryvd.Identity;
 
-/// <summary>A request for a node's certificate (PKCS#10), as made by the node and as read by the authority.</summary>
+/// <summary>A certificate signing request (PKCS#10), created by a node and read by the authority.</summary>
 public sealed class NodeRequest
 {
     // A P-256 request is about 200 bytes; a large one is not parsed at all.
@@ -13,15 +13,16 @@ public sealed class NodeRequest
 
     public PublicKey PublicKey { get; }
 
-    /// <summary>SHA-256 of the public key (SubjectPublicKeyInfo): what a token is bound to at its first use.</summary>
+    /// <summary>SHA-256 of the public key (SubjectPublicKeyInfo). A token is bound to this hash at its first use.</summary>
     public byte[] KeyHash => SHA256.HashData(PublicKey.ExportSubjectPublicKeyInfo());
 
-    /// <summary>A request that proves possession of the key and claims nothing: names are the authority's to give.</summary>
+    /// <summary>Creates a request that only proves possession of the key. The authority assigns the names.</summary>
     public static byte[] Create(ECDsa key) =>
         new CertificateRequest("CN=pryvd node", key, HashAlgorithmName.SHA256).CreateSigningRequest();
 
-    /// <summary>Reads a request, checks that its own key signed it, and takes nothing from it but that key.</summary>
-    /// <exception cref="IdentityException">It is too large, malformed, forged, or of another kind of key.</exception>
+    /// <summary>Parses a request, verifies its signature, and keeps only its public key.</summary>
+    /// <exception cref="IdentityException">The request is too large, malformed, forged or has an unsupported key
+    /// type.</exception>
     public static NodeRequest Read(byte[] der)
     {
         if (der.Length > MaxBytes)
@@ -44,7 +45,7 @@ public sealed class NodeRequest
         catch (Exception e) when (PrivateKeys.IsRefusal(e))
         {
             throw new IdentityException(
-                "The certificate request is malformed or was not signed by its own key; the node must make a new one.", e);
+                "The certificate request is malformed or was not signed by its own key; the node must create a new one.", e);
         }
     }
 }

@@ -3,22 +3,20 @@ using System.Security.Cryptography.X509Certificates;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// Judges peers' certificates: issued by this cluster's authority and no other, for this use, in the name of a node of
-/// this cluster, not revoked. It never asks the network or the system's trust store, nor a clock: one that is wrong would
-/// part nodes that belong together, and an expired certificate could always renew itself.
+/// Validates peers' certificates: issued by this cluster's authority, valid for this use, naming a node of this cluster, and not
+/// revoked. It never uses the network, the system's trust store or the clock. A wrong clock would split the cluster, and an
+/// expired certificate could renew itself anyway.
 /// </summary>
-/// <param name="authority">The cluster's authority.</param>
-/// <param name="isRevoked">Asked with the lower-case hexadecimal serial, on any thread.</param>
+/// <param name="isRevoked">Called with the lower-case hexadecimal serial, on any thread.</param>
 public sealed class PeerCertificates(X509Certificate2 authority, Func<string, bool> isRevoked)
 {
     private readonly string _clusterId = ClusterAuthority.ClusterIdOf(authority);
 
-    /// <summary>Looks at the certificate of whoever called us.</summary>
+    /// <summary>Validates the certificate of an incoming connection.</summary>
     public PeerCheck CheckClient(X509Certificate2? certificate) => Check(certificate, CertificateProfile.ClientUse, null);
 
-    /// <summary>Looks at the certificate of whom we called.</summary>
-    /// <param name="certificate">What it showed.</param>
-    /// <param name="expectedNode">The node that was meant; null when any member will do.</param>
+    /// <summary>Validates the certificate of a node that this node connected to.</summary>
+    /// <param name="expectedNode">The expected node id, or null if any member is acceptable.</param>
     public PeerCheck CheckServer(X509Certificate2? certificate, string? expectedNode) =>
         Check(certificate, CertificateProfile.ServerUse, expectedNode);
 
@@ -34,7 +32,7 @@ public sealed class PeerCertificates(X509Certificate2 authority, Func<string, bo
         {
             return Refuse(
                 PeerVerdict.UntrustedAuthority, certificate, null,
-                $"was not issued by the authority of cluster {_clusterId}; the peer belongs to another cluster or was set up anew");
+                $"was not issued by the authority of cluster {_clusterId}; the peer belongs to another cluster or was reinstalled");
         }
 
         return CertificateProfile.Allows(certificate, use)
@@ -49,7 +47,7 @@ public sealed class PeerCertificates(X509Certificate2 authority, Func<string, bo
             PeerVerdict.WrongCluster, certificate, name, $"names cluster {name.ClusterId}, this is cluster {_clusterId}"),
         var name when expectedNode is not null && name.NodeId != expectedNode => Refuse(
             PeerVerdict.WrongNode, certificate, name,
-            $"names node {name.NodeId} where {expectedNode} was expected; the address belongs to another node by now"),
+            $"names node {name.NodeId} where {expectedNode} was expected; the address now belongs to another node"),
         _ => null,
     };
 
@@ -82,26 +80,26 @@ public sealed class PeerCertificates(X509Certificate2 authority, Func<string, bo
         new(verdict, name, CertificateProfile.SerialOf(certificate), $"The peer's certificate {CertificateProfile.SerialOf(certificate)} {finding}.");
 }
 
-/// <summary>The result of looking at a peer's certificate.</summary>
-/// <param name="Name">Whom it names; null when it was not trusted far enough to say.</param>
-/// <param name="Serial">Serial number in lower-case hexadecimal, for the log and for revoking.</param>
+/// <summary>The result of validating a peer's certificate.</summary>
+/// <param name="Name">The node that the certificate names, or null if validation failed before that could be trusted.</param>
+/// <param name="Serial">Serial number in lower-case hexadecimal, for the log and for revocation.</param>
 /// <param name="Reason">One sentence for the log: what was found, and what to do.</param>
 public sealed record PeerCheck(PeerVerdict Verdict, CertifiedName? Name, string? Serial, string Reason)
 {
-    /// <summary>May call everything that members may.</summary>
+    /// <summary>Whether the peer may make all calls that are open to members.</summary>
     public bool IsMember => Verdict == PeerVerdict.Accepted;
 }
 
-/// <summary>What a peer's certificate is good for, or why for nothing.</summary>
+/// <summary>Whether a peer's certificate is accepted, or why it is rejected.</summary>
 public enum PeerVerdict
 {
-    /// <summary>A member's: of this cluster, not revoked.</summary>
+    /// <summary>The certificate belongs to a node of this cluster and is not revoked.</summary>
     Accepted,
 
-    /// <summary>Past its end where it is shown to a joiner, who cannot know whether it was revoked.</summary>
+    /// <summary>The certificate has expired. Only a joining node checks this, because it cannot know about revocations.</summary>
     Expired,
 
-    /// <summary>The peer showed none; a joiner has none.</summary>
+    /// <summary>The peer presented no certificate, which is normal for a joining node.</summary>
     Missing,
 
     UntrustedAuthority,

@@ -5,18 +5,17 @@ using System.Security.Cryptography.X509Certificates;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// TLS between nodes: version 1.3 only, no resumption across a revocation, peers known by certificate and never
-/// by host name (SocketsHttpHandler overwrites TargetHost with the URI's host, so nothing may rest on it).
+/// TLS between nodes: version 1.3 only, and no session resumption, which could outlast a revocation. Peers are identified by
+/// certificate, never by host name, because SocketsHttpHandler overwrites TargetHost with the URI's host.
 /// </summary>
 public static class PeerTls
 {
     /// <summary>
-    /// For the peer port. A certificate is asked for but may be missing (admission), so every call asks
-    /// <see cref="PeerCertificates.CheckClient"/> again for what it needs.
+    /// Options for the peer port. A client certificate is requested but optional, because joining nodes have none, so every call
+    /// must check it again with <see cref="PeerCertificates.CheckClient"/>.
     /// </summary>
     /// <param name="own">This node's certificate with its key.</param>
-    /// <param name="peers">Who may connect.</param>
-    /// <param name="refused">Told of each refusal, for the security log.</param>
+    /// <param name="refused">Called for each rejected peer, for the security log.</param>
     public static SslServerAuthenticationOptions Server(
         X509Certificate2 own, PeerCertificates peers, Action<PeerCheck> refused) => new()
         {
@@ -31,12 +30,11 @@ public static class PeerTls
                 Decide(peers.CheckClient(certificate as X509Certificate2), c => c.IsMember || c.Verdict == PeerVerdict.Missing, refused),
         };
 
-    /// <summary>For calls from a member to a member.</summary>
+    /// <summary>Options for calls from one member to another.</summary>
     /// <param name="own">This node's certificate with its key.</param>
-    /// <param name="peers">Judges whom we reach.</param>
-    /// <param name="expectedNode">The node that is meant; null when any member will do.</param>
-    /// <param name="refused">Told of each refusal, so that the caller can say more than "handshake failed".</param>
-    /// <param name="protocol">What the connection is for; HTTP/2 unless it is said.</param>
+    /// <param name="expectedNode">The expected node id, or null if any member is acceptable.</param>
+    /// <param name="refused">Called for each rejected peer, so that the caller can report more than "handshake failed".</param>
+    /// <param name="protocol">The ALPN protocol; HTTP/2 by default.</param>
     public static SslClientAuthenticationOptions Client(
         X509Certificate2 own, PeerCertificates peers, string? expectedNode, Action<PeerCheck> refused, SslApplicationProtocol? protocol = null)
     {
@@ -46,7 +44,9 @@ public static class PeerTls
         return options;
     }
 
-    /// <summary>For a joiner: no certificate of its own, the other side known by the token's fingerprint.</summary>
+    /// <summary>
+    /// Options for a joining node, which has no certificate yet and verifies the server by the token's fingerprint.
+    /// </summary>
     public static SslClientAuthenticationOptions Joiner(
         AuthorityFingerprint authority, TimeProvider clock, Action<PeerCheck> refused) =>
         ClientBase(certificate => Decide(PinnedAuthority.CheckServer(certificate, authority, clock), c => c.IsMember, refused));

@@ -4,9 +4,9 @@ using System.Security.Cryptography.X509Certificates;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// How a joiner that has only a token trusts the node it calls: that node's certificate carries the authority's, whose
-/// fingerprint must be the token's; then the certificate is judged as among members. It must not have expired, too: a
-/// joiner does not know what was revoked, and a node that was removed could take its token from it for ever.
+/// Lets a joining node, which has only a token, verify the node that it calls. That node's certificate embeds the authority's,
+/// whose fingerprint must match the token; the usual peer validation follows. The certificate must also be unexpired: a joining
+/// node does not know about revocations, so a removed node could otherwise steal tokens forever.
 /// </summary>
 public static class PinnedAuthority
 {
@@ -21,7 +21,7 @@ public static class PinnedAuthority
         return authority is null
             ? new PeerCheck(
                 PeerVerdict.UntrustedAuthority, null, CertificateProfile.SerialOf(certificate),
-                "The peer's authority is not the one that the token names; the token is for another cluster, or somebody stands between.")
+                "The peer's authority is not the one that the token names; the token is for another cluster, or the connection is being intercepted.")
             : RequireAge(certificate, new PeerCertificates(authority, _ => false).CheckServer(certificate, null), clock.GetUtcNow());
     }
 
@@ -48,7 +48,7 @@ public static class PinnedAuthority
         }
         catch (CryptographicException)
         {
-            // Its hash is the token's and yet it is no certificate: the token was made from something else.
+            // The hash matches the token but the data is not a certificate, so the token was created from something else.
             return null;
         }
     }

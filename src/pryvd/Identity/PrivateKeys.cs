@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Pryvd.Identity;
 
-/// <summary>Reading P-256 keys, with errors that name what was read.</summary>
+/// <summary>Reads P-256 keys, with errors that name the source.</summary>
 internal static class PrivateKeys
 {
     private const string P256 = "1.2.840.10045.3.1.7";
@@ -22,13 +22,13 @@ internal static class PrivateKeys
         return key;
     }
 
-    /// <summary>Whether the certificate certifies this very key.</summary>
+    /// <summary>Whether the certificate is for this key.</summary>
     public static bool Match(ECDsa key, X509Certificate2 certificate) =>
         key.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(certificate.PublicKey.ExportSubjectPublicKeyInfo());
 
     public static bool IsP256(ECAlgorithm key) => key.ExportParameters(false).Curve.Oid?.Value == P256;
 
-    /// <summary>Whether reading a key failed because of the key; OpenSSL reports an unknown curve as unsupported.</summary>
+    /// <summary>Whether the exception means that the key is invalid. OpenSSL reports an unknown curve as unsupported.</summary>
     public static bool IsRefusal(Exception e) => e is CryptographicException or NotSupportedException;
 
     private static void Import(ECAlgorithm key, ReadOnlySpan<byte> pkcs8, string what)

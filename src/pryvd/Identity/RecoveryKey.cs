@@ -3,8 +3,8 @@ using System.Security.Cryptography;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// The operator's key: made and written once by init, then put away. With it, and with any copy of the state, the
-/// cluster's custody keys come back when every voter is lost.
+/// The operator's recovery key. It is generated and written once by init, then stored offline. Together with any copy of the
+/// state, it recovers the cluster keys when all voters are lost.
 /// </summary>
 public sealed class RecoveryKey : IDisposable
 {
@@ -15,13 +15,13 @@ public sealed class RecoveryKey : IDisposable
 
     private RecoveryKey(ECDiffieHellman key) => _key = key;
 
-    /// <summary>SubjectPublicKeyInfo: what the cluster remembers of it.</summary>
+    /// <summary>The SubjectPublicKeyInfo, which is all that the cluster stores of this key.</summary>
     public byte[] PublicKey => _key.ExportSubjectPublicKeyInfo();
 
     public static RecoveryKey Create() => new(ECDiffieHellman.Create(ECCurve.NamedCurves.nistP256));
 
-    /// <summary>Reads the text that <see cref="Write"/> gives; what stands around the key is not looked at.</summary>
-    /// <exception cref="IdentityException">There is no such key in the text.</exception>
+    /// <summary>Parses the text that <see cref="Write"/> produces. Text around the PEM block is ignored.</summary>
+    /// <exception cref="IdentityException">The text contains no recovery key.</exception>
     public static RecoveryKey Read(string text)
     {
         if (text.Length > MaxTextLength || !PemEncoding.TryFind(text, out var found) || text[found.Label] != Label)
@@ -41,7 +41,7 @@ public sealed class RecoveryKey : IDisposable
         }
     }
 
-    /// <summary>The text for the operator: a few words of what it is, and the key as PEM.</summary>
+    /// <summary>Returns the text for the operator: a short explanation and the key as PEM.</summary>
     public string Write(string clusterName, string clusterId) =>
         $"""
         Recovery key of the pryvd cluster {clusterName} ({clusterId}).

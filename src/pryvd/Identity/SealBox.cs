@@ -55,7 +55,7 @@ internal static class SealBox
         }
     }
 
-    /// <summary>Refuses an envelope by its size, version or kind before any key is used.</summary>
+    /// <summary>Validates the size, version and kind of an envelope before any key is used.</summary>
     public static void RequireEnvelope(ReadOnlySpan<byte> envelope, int headerBytes, byte kind)
     {
         RequireBounded(envelope.Length, headerBytes + MaxPlaintext + TagBytes);
@@ -68,12 +68,12 @@ internal static class SealBox
         {
             throw new SealException(
                 SealFault.Unknown,
-                $"The sealed value is of version {envelope[0]}, kind {envelope[1]}; here version {Version}, kind {kind} is read.");
+                $"The sealed value has version {envelope[0]}, kind {envelope[1]}; expected version {Version}, kind {kind}.");
         }
     }
 
     public static SealException Tampered(Exception cause) =>
-        new(SealFault.Tampered, "The sealed value does not open: it was changed, put in another place, or sealed for another key.", cause);
+        new(SealFault.Tampered, "The sealed value cannot be decrypted: it was modified, moved to another place, or sealed for another key.", cause);
 
     private static void RequireBounded(int length, int bound)
     {
@@ -84,29 +84,29 @@ internal static class SealBox
     }
 }
 
-/// <summary>Why something sealed could not be opened, or something open not sealed.</summary>
+/// <summary>Why sealing or opening failed.</summary>
 public enum SealFault
 {
-    /// <summary>The envelope is shorter than its own fixed parts.</summary>
+    /// <summary>The envelope is shorter than its header and tag.</summary>
     Truncated,
 
-    /// <summary>The envelope is of a version or kind that this build does not read here.</summary>
+    /// <summary>The envelope has an unexpected version or kind.</summary>
     Unknown,
 
-    /// <summary>Sealed with another key than the one at hand.</summary>
+    /// <summary>The value was sealed with a different key.</summary>
     OtherKey,
 
     /// <summary>Changed since it was sealed, sealed for another context, or opened with the wrong private key.</summary>
     Tampered,
 
-    /// <summary>Larger than the bound.</summary>
+    /// <summary>The value exceeds the size limit.</summary>
     TooLarge,
 
     /// <summary>The public key to seal for is not a P-256 key.</summary>
     BadKey,
 }
 
-/// <summary>Sealing or opening failed; nothing of the content is in the message.</summary>
+/// <summary>Sealing or opening failed. The message never contains any of the content.</summary>
 public sealed class SealException(SealFault fault, string message, Exception? inner = null) : Exception(message, inner)
 {
     public SealFault Fault { get; } = fault;

@@ -4,8 +4,8 @@ using System.Text;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// What a sealed value is for. It is authenticated but not stored, so that a value opens only where it was put: each part
-/// is prefixed by its length, hence ("a", "bc") and ("ab", "c") are two contexts.
+/// The purpose of a sealed value. It is authenticated but not stored, so a value can be opened only in the context in which it
+/// was sealed. Each field is prefixed by its length, so ("a", "bc") and ("ab", "c") are different contexts.
 /// </summary>
 public sealed class SealContext
 {
@@ -15,13 +15,13 @@ public sealed class SealContext
 
     internal ReadOnlySpan<byte> Bytes => _bytes;
 
-    /// <summary>A variable's value: it cannot be moved to another key or scope.</summary>
+    /// <summary>The context of a variable's value, which prevents moving it to another key or scope.</summary>
     public static SealContext Variable(string scope, string key) => new("variable", scope, key);
 
-    /// <summary>A secret handed to one node for one purpose.</summary>
+    /// <summary>The context of a secret that is sent to one node for one purpose.</summary>
     public static SealContext ForNode(CertifiedName node, string purpose) => new("node", node.Uri, purpose);
 
-    /// <summary>The keys of a cluster wrapped for its operator.</summary>
+    /// <summary>The context of the cluster keys when they are wrapped for the recovery key.</summary>
     public static SealContext Custody(string clusterId) => new("custody", clusterId);
 
     private static byte[] Encode(string part)

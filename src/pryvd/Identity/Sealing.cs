@@ -3,9 +3,9 @@ using System.Security.Cryptography;
 namespace Pryvd.Identity;
 
 /// <summary>
-/// Seals for the holder of one private key (ECIES): an ephemeral P-256 key agrees on a secret with the receiver's public
-/// key. Envelope: version ‖ kind ‖ ephemeral public point (65) ‖ ciphertext ‖ tag. Whoever has the public key can seal,
-/// so an envelope says nothing about its sender.
+/// Encrypts for the holder of one private key (ECIES): an ephemeral P-256 key agrees on a secret with the receiver's public key.
+/// Envelope: version ‖ kind ‖ ephemeral public point (65) ‖ ciphertext ‖ tag. Sealing needs only the public key, so an envelope
+/// does not authenticate its sender.
 /// </summary>
 public static class Sealing
 {
@@ -19,9 +19,8 @@ public static class Sealing
 
     /// <summary>Seals up to 1 MiB for the holder of a P-256 key.</summary>
     /// <param name="publicKey">SubjectPublicKeyInfo of the receiver.</param>
-    /// <param name="plaintext">What only the receiver shall read.</param>
-    /// <param name="context">Needed again, the same, to open.</param>
-    /// <exception cref="SealException">The key is no P-256 key, or the plaintext too large.</exception>
+    /// <param name="context">The same context is required to open the envelope.</param>
+    /// <exception cref="SealException">The key is not a P-256 key, or the plaintext is too large.</exception>
     public static byte[] SealFor(ReadOnlySpan<byte> publicKey, ReadOnlySpan<byte> plaintext, SealContext context)
     {
         using var receiver = ReadReceiver(publicKey);
@@ -38,7 +37,7 @@ public static class Sealing
         }
     }
 
-    /// <exception cref="SealException">Truncated, changed, for another key or for another context.</exception>
+    /// <exception cref="SealException">The envelope is truncated, modified, or for another key or context.</exception>
     public static byte[] Open(ECDiffieHellman privateKey, ReadOnlySpan<byte> envelope, SealContext context)
     {
         SealBox.RequireEnvelope(envelope, HeaderBytes, Kind);

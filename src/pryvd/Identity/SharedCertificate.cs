@@ -3,14 +3,17 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Pryvd.Identity;
 
-/// <summary>A certificate for programs of a component that talk to each other by TLS. All have the same one with its key, and trust nothing else, so it needs no authority and no renewal.</summary>
+/// <summary>
+/// A certificate for programs of a component that talk to each other over TLS. All of them share the certificate and its key and
+/// trust nothing else, so it needs no authority and no renewal.
+/// </summary>
 internal static class SharedCertificate
 {
     private const int ValidYears = 100;
 
-    /// <summary>Certificate and key in one text of PEM.</summary>
+    /// <summary>Returns the certificate and its key as one PEM text.</summary>
     /// <param name="name">The host name for which it is valid.</param>
-    /// <param name="now">It begins a day before that, for machines with clocks that are behind.</param>
+    /// <param name="now">Validity starts a day earlier, for machines whose clocks are behind.</param>
     public static string Create(string name, DateTimeOffset now)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -18,7 +21,7 @@ internal static class SharedCertificate
         var names = new SubjectAlternativeNameBuilder();
         names.AddDnsName(name);
 
-        // Strict programs take only an authority's certificate for one that they know.
+        // Strict programs accept only a CA certificate as a trust anchor.
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, true, 0, true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.KeyCertSign, true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, false));

@@ -17,14 +17,15 @@ using Actor = Pryvd.Model.Actor;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// The leader's side of joining, coming back and renewing: first the command that makes the node known, then the change
-/// of the members. A crash between the two is healed by the node, which asks again, or by <see cref="LeaderDuties"/>.
+/// Handles joins, rejoins and certificate renewals on the leader. It first commits the command that registers the node, then
+/// changes the Raft membership. After a crash between the two steps, the node's retry or <see cref="LeaderDuties"/> repairs the
+/// state.
 /// </summary>
 internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer overseeing)
 {
-    // One after the other, or two would see the last free place.
     private static readonly TimeSpan LeastLed = TimeSpan.FromSeconds(2);
 
+    // Admissions run one at a time, or two could both take the last free member slot.
     private readonly SemaphoreSlim _turn = new(1);
 
     public void Register(LeaderCalls leader)
@@ -61,7 +62,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
 
         if (record.Group == DaemonOptions.DefaultGroup && state.Commissioned.ContainsKey(record.Name))
         {
-            // A node says so that was given no group: what the cluster remembers for its name counts (M4).
+            // A node without a configured group reports the default one, so the group stored for its name applies (M4).
             record.Group = state.Commissioned[record.Name].Group is { Length: > 0 } remembered ? remembered : record.Group;
         }
 
@@ -91,7 +92,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
             ?? throw Errors.NotFound($"The cluster knows no node {request.NodeId}; join with a new token.");
         if (request.Candidate && node.Role == NodeRole.Observer)
         {
-            throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {node.Name} joined to observe, and does not come to vote."));
+            throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {node.Name} joined as an observer and cannot become a voter."));
         }
 
         var diskMs = CommandVersions.Behind(session.Store.Read().State, CommandVersions.Fourth) is null ? request.DiskMs : 0;
@@ -127,10 +128,16 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
         return new RenewReply { Certificate = ByteString.CopyFrom(issued.Der) };
     }
 
-    /// <summary>The node gets a new member id; the id. An observer has none.</summary>
+    /// <summary>Gives the node a new member id and returns it. Empty for an observer.</summary>
     private async Task<string> AddBackAsync(MemberSession session, Node node, RejoinRequest request, string newMember, long diskMs, Actor actor)
     {
-        var envelope = RequestIds.Envelope("", actor, request.Candidate ? "a candidate was needed" : request.DiskMs > 0 ? "its disk is an older copy" : "its log was lost");
+        var cause = request switch
+        {
+            { Candidate: true } => "a candidate was needed",
+            { DiskMs: > 0 } => "its disk is an older copy",
+            _ => "its log was lost",
+        };
+        var envelope = RequestIds.Envelope("", actor, cause);
         envelope.RejoinNode = new RejoinNode
         {
             NodeId = request.NodeId,
@@ -147,7 +154,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
 
         if (MemberId.TryParse(newMember, out var asked) && session.Configuration.IsVoter(asked))
         {
-            throw Errors.Conflict($"Member {newMember} votes already; a node whose log is new takes a new id.");
+            throw Errors.Conflict($"Member {newMember} is already a voter; a node with a new log must use a new member id.");
         }
 
         var reply = await LeaderCalls.ProposeAsync(session, envelope).ConfigureAwait(false);
@@ -155,7 +162,9 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
         return reply.Node.Member;
     }
 
-    /// <summary>Of which moment the standbys of a node's instances are, as far as their keepers have said it.</summary>
+    /// <summary>
+    /// Returns the snapshot times of the standbys of a node's instances, as far as the standby nodes have reported them.
+    /// </summary>
     private Dictionary<string, long> StandbysOf(MemberSession session, NodeId node) => (
         from held in session.Store.Read().State.Running.Assignments.On(node)
         where held.Standby is not null
@@ -163,11 +172,14 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
         where copy is not null
         select (held.Instance, copy!.MomentMs)).ToDictionary(item => $"{item.Instance}", item => item.MomentMs);
 
-    /// <summary>What the cluster remembers for the name wins over what the node says.</summary>
+    /// <summary>Tags stored for the node's name take precedence over those that the node reports.</summary>
     private static bool IsManager(ClusterState state, NodeRecord record) =>
         Duties.Has(TagSet.From(record.Tags), state.Commissioned.GetValueOrDefault(record.Name)?.Tags ?? TagSet.Empty, Duty.Manager);
 
-    /// <summary>Who is asked to observe does; others are members while there is room. Who was asked to vote always is.</summary>
+    /// <summary>
+    /// A node that joins as an observer is never a member, and one that joins as a voter or witness always is. Others become
+    /// members while there is a free slot.
+    /// </summary>
     private static bool IsMember(MemberSession session, ClusterState state, NodeRole role, string node) => role switch
     {
         NodeRole.Observer => false,
@@ -196,12 +208,12 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
         }
         catch (RpcException busy) when (busy.StatusCode == StatusCode.FailedPrecondition)
         {
-            // Other changes took all the time: the node asks again, and is known already.
+            // Other membership changes used up the time. The node is already registered and will retry.
             throw new RpcException(new Status(StatusCode.DeadlineExceeded, busy.Status.Detail));
         }
     }
 
-    /// <summary>A node that was a member and comes again as an observer.</summary>
+    /// <summary>Removes the old membership of a node that rejoins as an observer.</summary>
     private async Task RemoveFormerAsync(MemberSession session, string node)
     {
         foreach (var former in session.Configuration.Members.Values.Where(m => m.Node == node))
@@ -259,12 +271,14 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
         }
     }
 
-    /// <summary>Looked at before the work of signing; the command that is applied decides.</summary>
+    /// <summary>
+    /// An early check that avoids the cost of signing. The authoritative check happens when the command is applied.
+    /// </summary>
     private static void RequireUsable(ClusterState state, JoinToken token, NodeRequest request, long nowMs)
     {
         if (!state.Tokens.TryGetValue(token.Id, out var kept) || !token.Matches(kept.Hash.Span))
         {
-            throw new RpcException(new Status(StatusCode.PermissionDenied, "The cluster knows no such token; make one on a member with 'pryvd token create'."));
+            throw new RpcException(new Status(StatusCode.PermissionDenied, "The cluster knows no such token; create one on a member with 'pryvd token create'."));
         }
 
         var standing = kept.StateAt(nowMs);
@@ -273,11 +287,14 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
         {
             var by = kept.IsUsed ? $", by node {kept.UsedByName}" : "";
             throw new RpcException(new Status(
-                StatusCode.PermissionDenied, $"Token {token.Id} is {standing}{by}; make a new one on a member with 'pryvd token create'."));
+                StatusCode.PermissionDenied, $"Token {token.Id} is {standing}{by}; create a new one on a member with 'pryvd token create'."));
         }
     }
 
-    /// <summary>A member id that is in use is given again only to the node that asks a second time with the same key; an empty log must not vote in the name of a lost one.</summary>
+    /// <summary>
+    /// A member id that is in use is accepted only from a retry with the same key. A node with an empty log must not vote under
+    /// the id of a lost one.
+    /// </summary>
     private static void RequireNewMember(MemberSession session, Node? known, NodeRequest request, string member)
     {
         var isRepeat = known is not null && known.MemberText == member && known.Certificate.KeyHash.Span.SequenceEqual(request.KeyHash);
@@ -287,7 +304,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
         }
     }
 
-    /// <summary>A name is taken over from a node that is gone, never from one that is there.</summary>
+    /// <summary>A node name can be taken over only if its current node is unresponsive.</summary>
     private void RequireSilent(MemberSession session, Node? known, NodeRequest request)
     {
         if (known is null || known.Certificate.KeyHash.Span.SequenceEqual(request.KeyHash))
@@ -302,11 +319,11 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
         {
             throw new RpcException(new Status(
                 StatusCode.AlreadyExists,
-                $"Node {known.Name} at {known.Address} belongs to the cluster and answers. Choose another name with --name, or decommission it first."));
+                $"Node {known.Name} at {known.Address} belongs to the cluster and is responding. Choose another name with --name, or decommission it first."));
         }
     }
 
-    /// <summary>Just elected, this leader has not heard of anybody yet: the caller is served in a moment.</summary>
+    /// <summary>A newly elected leader has no node reports yet, so the caller is made to retry shortly.</summary>
     private static void RequireReports(MemberSession session)
     {
         var reportsDue = 2 * HealthTiming.Of(session.Store.Read().State).ReportInterval;

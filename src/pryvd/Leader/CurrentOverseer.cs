@@ -11,27 +11,29 @@ using Actor = Pryvd.Model.Actor;
 
 namespace Pryvd.Leader;
 
-/// <summary>The overseer of the session that runs now: what reaches it, and what others may know of it.</summary>
+/// <summary>
+/// Gives access to the leader loop of the current session: routes reports to it and exposes its view of the cluster.
+/// </summary>
 internal sealed class CurrentOverseer(NodeHost host)
 {
     private volatile OverseerRunner? _runner;
 
-    /// <summary>Whether the node reported lately to this node as leader.</summary>
+    /// <summary>Whether the node has recently reported to this leader.</summary>
     public bool Hears(NodeId node) => Heard(node) is not null;
 
-    /// <summary>Whether it did, and has the state.</summary>
+    /// <summary>Whether the node has recently reported and has caught up with the log.</summary>
     public bool HasCaughtUp(NodeId node) => Heard(node) is { } known && Judge.HasCaughtUp(known, host.RequireSession().Store.Applied.Value);
 
-    /// <summary>For how long this leader has heard nothing of the node; null while it gives no verdicts.</summary>
+    /// <summary>Time since the node's last report, or null while failure verdicts are paused.</summary>
     public TimeSpan? MissedFor(NodeId node) => Paused is null && _runner?.Input is { } input ? input.View.SilenceOf(node, input.Now) : null;
 
-    /// <summary>What nodes say of how well they are; null while this leader knows nothing.</summary>
+    /// <summary>Looks up the score that each node reports. Null while this leader has no view yet.</summary>
     public Func<NodeId, int?>? ScoreOf => _runner?.Input is { } input ? node => input.View.Find(node)?.Score : null;
 
-    /// <summary>What the next plan is made from; null while this leader knows nothing.</summary>
+    /// <summary>The input for the next plan, or null while this leader has no view yet.</summary>
     public PlanInput? Input => _runner?.Input;
 
-    /// <summary>Why no node is called silent now, or null.</summary>
+    /// <summary>Why no node is currently marked unresponsive, or null.</summary>
     public string? Paused => _runner?.Paused;
 
     public void Register(LeaderCalls leader)
@@ -47,7 +49,7 @@ internal sealed class CurrentOverseer(NodeHost host)
         return runner.RunAsync();
     }
 
-    /// <summary>What an observer must have applied before it answers a linearizable read.</summary>
+    /// <summary>Returns the index that an observer must have applied before it answers a linearizable read.</summary>
     private async Task<ReadIndexReply> ReadIndexAsync() => await host.RequireSession().ReadIndexAsync().ConfigureAwait(false) is { } index
         ? new ReadIndexReply { Index = index.Value }
         : throw new NotLeaderException();
@@ -60,11 +62,11 @@ internal sealed class CurrentOverseer(NodeHost host)
         var session = host.RequireSession();
         if (!Speaks(session, report, actor))
         {
-            // A new leader may have to apply first whom its predecessor admitted.
+            // A new leader may first have to apply the entry in which its predecessor admitted the node.
             _ = await session.ReadIndexAsync().WaitAsync(cancel).ConfigureAwait(false) ?? throw new NotLeaderException();
             if (!Speaks(session, report, actor))
             {
-                throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {actor.Node} reported for node {Clip.To(report.NodeId, Names.MaxName)}; a node speaks only for itself."));
+                throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {actor.Node} reported for node {Clip.To(report.NodeId, Names.MaxName)}; a node may only report for itself."));
             }
         }
 
@@ -81,7 +83,7 @@ internal sealed class CurrentOverseer(NodeHost host)
     private static bool Speaks(ClusterSession session, AgentReport report, Actor actor) =>
         session.Store.Read().State.Nodes.Find(new NodeId(report.NodeId))?.Name == actor.Node;
 
-    /// <summary>What calls of the leader answer from: what the overseer last saw, with the state as of now.</summary>
-    /// <exception cref="NotLeaderException">Nothing was seen yet.</exception>
+    /// <summary>The leader loop's last view combined with the current state, for answering calls to the leader.</summary>
+    /// <exception cref="NotLeaderException">There is no view yet.</exception>
     public PlanInput InputNow => _runner?.Input is { } input ? input with { State = host.RequireSession().Store.Read().State } : throw new NotLeaderException();
 }

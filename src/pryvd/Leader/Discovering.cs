@@ -12,8 +12,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// Asks the sources of machines when they are due (O1), records what is new, and commissions the machines for which there is a rule. A source that is
-/// slow holds up nothing else.
+/// Polls the discovery sources when they are due (O1), records changes, and commissions the machines that match a rule. A slow
+/// source does not delay anything else.
 /// </summary>
 internal sealed class Discovering(MemberSession session, RunCommand run)
 {
@@ -23,7 +23,7 @@ internal sealed class Discovering(MemberSession session, RunCommand run)
     private Schedule _schedule = new();
     private Term _term;
 
-    /// <summary>Begins what is due, and waits for nothing.</summary>
+    /// <summary>Starts the polls that are due, without waiting for them.</summary>
     public void Look(ClusterState state)
     {
         if (session.Term != _term)
@@ -38,7 +38,7 @@ internal sealed class Discovering(MemberSession session, RunCommand run)
 
         foreach (var name in state.Sources.Keys.Where(name => IsFree(name) && state.Settings.Sources.All(source => source.Name != name)))
         {
-            _asked[name] = TryAsync(name, () => ProposeAsync("it is no source any more", envelope => envelope.RecordSource = new RecordSource { Name = name, Removed = true }));
+            _asked[name] = TryAsync(name, () => ProposeAsync("it is no longer a source", envelope => envelope.RecordSource = new RecordSource { Name = name, Removed = true }));
         }
     }
 
@@ -52,11 +52,11 @@ internal sealed class Discovering(MemberSession session, RunCommand run)
         }
         catch (NotLeaderException)
         {
-            // The next leader asks the source as soon as it leads.
+            // The next leader polls the source as soon as it is elected.
         }
         catch (RpcException refusal)
         {
-            session.Parts.Logger.LogWarning("What source {Source} lists could not be recorded: {Reason}", source, refusal.Status.Detail);
+            session.Parts.Logger.LogWarning("The machines of source {Source} could not be recorded: {Reason}", source, refusal.Status.Detail);
         }
     }
 
@@ -84,7 +84,7 @@ internal sealed class Discovering(MemberSession session, RunCommand run)
         }
     }
 
-    /// <summary>Machines that a rule commissions. What is remembered for a name already is left as it is.</summary>
+    /// <summary>Returns the machines that a rule commissions. Names that are already commissioned are left unchanged.</summary>
     private IEnumerable<(Machine Machine, CommissionRule Rule)> Fitting(SourceSetting source, MachineSource found) =>
         from machine in found.Machines.Values
         where !machine.IsMissing && !session.Store.Read().State.Commissioned.ContainsKey(machine.Name)
@@ -96,11 +96,11 @@ internal sealed class Discovering(MemberSession session, RunCommand run)
     {
         if (found.Problem.Length > 0 && known.Problem.Length == 0)
         {
-            session.Parts.Logger.LogWarning("Source {Source} of machines has a problem: {Problem}. What it listed before is kept", found.Name, found.Problem);
+            session.Parts.Logger.LogWarning("Discovery source {Source} has a problem: {Problem}. Its previous list is kept", found.Name, found.Problem);
         }
         else if (found.Problem.Length == 0 && known.Problem.Length > 0)
         {
-            session.Parts.Logger.LogInformation("Source {Source} of machines can be read again", found.Name);
+            session.Parts.Logger.LogInformation("Discovery source {Source} can be read again", found.Name);
         }
     }
 

@@ -10,7 +10,9 @@ using Actor = Pryvd.Model.Actor;
 
 namespace Pryvd.Leader;
 
-/// <summary>Forgets who has left an instance, once no copy of its data can be as old (S9).</summary>
+/// <summary>
+/// Deletes the tombstones of users who left an instance, once no backup can be old enough to contain their data (S9).
+/// </summary>
 internal sealed class ForgettingUsers(MemberSession session)
 {
     private static readonly TimeSpan Pace = TimeSpan.FromHours(1);
@@ -32,7 +34,7 @@ internal sealed class ForgettingUsers(MemberSession session)
             return;
         }
 
-        var envelope = RequestIds.Envelope("", new Actor(session.NodeName, -1, 0), "no copy is as old");
+        var envelope = RequestIds.Envelope("", new Actor(session.NodeName, -1, 0), "no backup is that old");
         envelope.RemoveUsers = new RemoveUsers { Former = { old }, FormerBeforeMs = before };
         await LeaderCalls.ProposeAsync(session, envelope).ConfigureAwait(false);
     }

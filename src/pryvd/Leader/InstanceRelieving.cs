@@ -11,13 +11,15 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Leader;
 
-/// <summary>Moves instances away from nodes that are short of resources, one at a time and so many an hour as the setting allows (S3).</summary>
-/// <param name="session">The leader's.</param>
-/// <param name="input">The cluster as the planner sees it; null while this leader knows nothing.</param>
-/// <param name="patience">How long a node has to be short, also after the last move: its score follows slowly.</param>
+/// <summary>
+/// Moves instances off nodes that are short of resources, one at a time and within the configured hourly limit (S3).
+/// </summary>
+/// <param name="input">The planner's view of the cluster, or null while this leader has none yet.</param>
+/// <param name="patience">How long a node must be short of resources, also after the last move, because its score changes
+/// slowly.</param>
 internal sealed class InstanceRelieving(MemberSession session, Func<PlanInput?> input, TimeSpan patience)
 {
-    /// <summary>To look for a place takes a look at all nodes.</summary>
+    /// <summary>Finding a destination scans all nodes, so it is rate-limited.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
     private readonly Pressure _pressure = new(patience);

@@ -4,8 +4,11 @@ using Pryv.Consensus.Membership;
 
 namespace Pryvd.Leader;
 
-/// <summary>Which members hold the cluster's keys, as far as this leader knows: those that it gave them to and that have not ceased to vote since.</summary>
-/// <param name="self">The leader, which holds them.</param>
+/// <summary>
+/// Tracks which members hold the cluster keys, as far as this leader knows: those that it sent the keys to and that have not
+/// stopped voting since.
+/// </summary>
+/// <param name="self">The leader, which always holds the keys.</param>
 internal sealed class KeyHolders(MemberId self)
 {
     private ImmutableHashSet<MemberId> _voters = [];
@@ -13,9 +16,11 @@ internal sealed class KeyHolders(MemberId self)
 
     public ImmutableHashSet<MemberId> Known { get; private set; } = [];
 
-    /// <summary>Who ceased to vote has dropped its keys. In another term somebody else may have led meanwhile: who voted then, and ceased to, was not seen here.</summary>
-    /// <param name="term">That this leader leads.</param>
-    /// <param name="configuration">As it is now.</param>
+    /// <summary>
+    /// Forgets members that stopped voting, because they drop their keys. A new term resets the set, because another leader may
+    /// have changed the voters in between.
+    /// </summary>
+    /// <param name="term">The term that this node leads.</param>
     public void Look(Term term, Configuration configuration)
     {
         Known = term == _term ? Known : [];

@@ -18,18 +18,18 @@ using Pryvd.Sessions;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// What a leader sees to by itself, again and again until it no longer leads: the first command, a new epoch, keys for
-/// voters to be, nodes that are ready, joins that never ended, the cluster's version. Each step looks at the state as it is.
+/// The housekeeping that a leader repeats while it leads: the bootstrap command, new epochs, keys for future voters, marking
+/// nodes ready, expiring unfinished joins, and the cluster version. Each step works from the current state.
 /// </summary>
 internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members members, CurrentOverseer overseeing, RunCommand run)
 {
     private const int JoinPatienceTicks = 12_000;
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>And where nothing is open and nothing was applied since: what only the clock brings is in no hurry.</summary>
+    /// <summary>The interval when nothing is pending and nothing was applied. Purely time-driven duties are not urgent.</summary>
     private static readonly TimeSpan CalmPace = TimeSpan.FromSeconds(1);
 
-    /// <summary>All nodes have reported by then, so that this leader's own clock is one of many.</summary>
+    /// <summary>By then all nodes have reported their clocks, so this leader's own clock does not decide alone.</summary>
     private static readonly TimeSpan ClocksHeardAfter = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<NodeId, int> _unheard = [];
@@ -60,7 +60,7 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         }
     }
 
-    /// <summary>Until something is applied after what was seen, or for a while.</summary>
+    /// <summary>Waits until a new entry is applied, leadership changes, or the idle interval has passed.</summary>
     private async Task RestAsync(LogIndex seen, Task moved, Task ended)
     {
         using var awake = new CancellationTokenSource();
@@ -69,7 +69,9 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         await awake.CancelAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Whether nothing is open: the next round may wait until the state is another.</summary>
+    /// <summary>
+    /// Runs all duties once. Returns true if nothing is pending, so that the next round may wait for a state change.
+    /// </summary>
     private async Task<bool> RoundAsync()
     {
         if (!session.Leads)
@@ -95,15 +97,15 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         _keys.Look(session.Term, session.Configuration);
         SetPolicy(state);
         await TryAsync("a new epoch", () => BeginEpochAsync(state, cluster)).ConfigureAwait(false);
-        await TryAsync("keys for voters to be", () => GiveCustodyAsync(state)).ConfigureAwait(false);
+        await TryAsync("keys for future voters", () => GiveCustodyAsync(state)).ConfigureAwait(false);
         await TryAsync("nodes that are ready", () => ReadyNodesAsync(state)).ConfigureAwait(false);
         await TryAsync("addresses and duties", () => FollowNodesAsync(state)).ConfigureAwait(false);
         await TryAsync("members that left", RemoveLeftMembersAsync).ConfigureAwait(false);
-        await TryAsync("joins that never ended", () => ExpireJoinsAsync(state)).ConfigureAwait(false);
+        await TryAsync("unfinished joins", () => ExpireJoinsAsync(state)).ConfigureAwait(false);
         await TryAsync("the cluster's time", () => SetTimeBackAsync(state)).ConfigureAwait(false);
         await TryAsync("promotion", () => _promotion.RunAsync(state)).ConfigureAwait(false);
-        await TryAsync("nodes that are gone for good", () => _retiring.RunAsync(state)).ConfigureAwait(false);
-        await TryAsync("deleted components whose time is over", () => PurgeAsync(state)).ConfigureAwait(false);
+        await TryAsync("retiring dead nodes", () => _retiring.RunAsync(state)).ConfigureAwait(false);
+        await TryAsync("expired deleted components", () => PurgeAsync(state)).ConfigureAwait(false);
         await TryAsync("backups that are due", () => _scheduling.RunAsync(state)).ConfigureAwait(false);
         await TryAsync("users who left long ago", () => _forgetting.RunAsync(state)).ConfigureAwait(false);
         await TryAsync("users on nodes that are short of resources", () => _userRelieving.RunAsync(state)).ConfigureAwait(false);
@@ -119,22 +121,24 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         if (!wasApart && session.Time.IsApart)
         {
             host.Logger.LogWarning(
-                "The nodes' clocks are days away from the cluster's time, {Time:u}; this node's says {Clock:u}. The cluster's goes on by itself for an hour, in case they are wrong: look at their time servers",
+                "The nodes' clocks differ by days from the cluster's time, {Time:u}; this node's clock says {Clock:u}. The cluster keeps its own time for an hour, in case the clocks are wrong: check their time servers",
                 session.Time.Now, host.Clock.GetUtcNow());
         }
     }
 
-    /// <summary>What is stamped from now on has the right time already; it counts once the command is applied.</summary>
+    /// <summary>
+    /// New commands are stamped with the corrected time immediately. It takes effect when this command is applied.
+    /// </summary>
     private async Task SetTimeBackAsync(ClusterState state)
     {
         if (session.Time.BackToMs is { } right && CommandVersions.Behind(state, CommandVersions.Second) is null)
         {
             session.Time.Told(right);
-            await ProposeAsync("the nodes' clocks say so", e => e.SetTimeBack = new SetTimeBack { TimeMs = right }).ConfigureAwait(false);
+            await ProposeAsync("the nodes' clocks are behind the cluster's time", e => e.SetTimeBack = new SetTimeBack { TimeMs = right }).ConfigureAwait(false);
         }
     }
 
-    /// <summary>A duty that cannot be done now is tried again in the next round, and holds up no other.</summary>
+    /// <summary>A duty that fails is retried in the next round and does not block the others.</summary>
     private async Task TryAsync(string duty, Func<Task> action)
     {
         try
@@ -143,7 +147,7 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         }
         catch (Exception failure) when (failure is RpcException or NotLeaderException or IdentityException or Store.StoreException or TimeoutException)
         {
-            host.Logger.LogDebug("A leader's duty waits ({Duty}): {Reason}", duty, failure.Message);
+            host.Logger.LogDebug("A leader's duty will be retried ({Duty}): {Reason}", duty, failure.Message);
         }
         catch (Exception failure) when (Faults.IsOfWork(failure) && !session.Ended.IsCompleted)
         {
@@ -166,7 +170,10 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         }
     }
 
-    /// <summary>The log's epoch is ahead of the state's after a recovery or a restore: the state follows, and this node's record gets its new member.</summary>
+    /// <summary>
+    /// After a recovery or restore, the log's epoch is ahead of the state's. This updates the state's epoch and records this
+    /// node's new member id.
+    /// </summary>
     private async Task BeginEpochAsync(ClusterState state, ClusterInfo cluster)
     {
         if (cluster.Epoch >= session.LogIdentity.Epoch)
@@ -192,8 +199,9 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
     }
 
     /// <summary>
-    /// Who may soon vote gets the keys first: voters, and learners while a voter is missing, silent or about to be replaced.
-    /// A member that does not answer now is tried again in the next round; one that ceased to vote has dropped its keys.
+    /// Sends the cluster keys to members before they may vote: to voters, and to learners while a voter is missing, unresponsive
+    /// or about to be replaced. A member that does not answer is retried in the next round. A member that stopped voting has
+    /// dropped its keys.
     /// </summary>
     private async Task GiveCustodyAsync(ClusterState state)
     {
@@ -241,7 +249,10 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         }
     }
 
-    /// <summary>A node that joins is ready when it has everything. Whether one that fell silent is back is the overseer's to say.</summary>
+    /// <summary>
+    /// Marks a joining node as ready once it has caught up. The leader loop, not this duty, decides whether an unresponsive node
+    /// has recovered.
+    /// </summary>
     private async Task ReadyNodesAsync(ClusterState state)
     {
         var status = session.Runner.Status;
@@ -263,7 +274,10 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         }
     }
 
-    /// <summary>A node that moved to another address is sent to there, and one that is no manager any more is not to vote.</summary>
+    /// <summary>
+    /// Updates the Raft members from the node records: a changed address is used for replication, and a node that is no longer a
+    /// manager stops voting.
+    /// </summary>
     private async Task FollowNodesAsync(ClusterState state)
     {
         foreach (var member in session.Runner.Status.Configuration.Members.Values)
@@ -277,16 +291,29 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         }
     }
 
-    private static Member Following(Node node, Member member) => member with
+    private static Member Following(Node node, Member member)
     {
-        Address = node.Address,
-        Wanted = !node.Has(Duty.Manager) ? WantedRole.Observer : member.Wanted == WantedRole.Observer ? Enum.Parse<WantedRole>(node.Role.Word(), ignoreCase: true) : member.Wanted,
-    };
+        var wanted = member.Wanted;
+        if (!node.Has(Duty.Manager))
+        {
+            wanted = WantedRole.Observer;
+        }
+        else if (wanted == WantedRole.Observer)
+        {
+            wanted = Enum.Parse<WantedRole>(node.Role.Word(), ignoreCase: true);
+        }
 
-    /// <summary>Nodes that are leaving, and members whose node has gone: the leader before us did not come to the end.</summary>
+        return member with { Address = node.Address, Wanted = wanted };
+    }
+
+    /// <summary>
+    /// Finishes removals that a previous leader left incomplete: nodes that are being decommissioned, and members whose node is
+    /// gone.
+    /// </summary>
     private async Task RemoveLeftMembersAsync()
     {
-        // Members first, the state after: a node that is being admitted meanwhile is in the state before it is a member.
+        // Read the members before the state, because a node that is admitted concurrently appears in the state before it becomes
+        // a member.
         var configuration = session.Runner.Status.Configuration;
         var state = session.Store.Read().State;
         foreach (var node in state.Nodes.Living.Where(n => n.State == NodeState.Decommissioning && !members.IsLeaving(n.Id)).ToList())
@@ -303,7 +330,7 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         }
     }
 
-    /// <summary>A first join that never came to an end leaves no ghost. Who was here before and comes back may take its time.</summary>
+    /// <summary>Removes nodes whose first join never completed. A node that rejoins has no time limit.</summary>
     private async Task ExpireJoinsAsync(ClusterState state)
     {
         foreach (var node in state.Nodes.Living.Where(n => n is { State: NodeState.Commissioning, Transitions: <= 1 }))
@@ -312,23 +339,26 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
             _unheard[node.Id] = isHeard ? 0 : _unheard.GetValueOrDefault(node.Id) + (int)(Pace.TotalMilliseconds / 10);
             if (_unheard[node.Id] > JoinPatienceTicks)
             {
-                await ProposeAsync("the join never came to an end", e => e.DismissNode = new DismissNode { Node = node.Id.Value, Why = "expired" }).ConfigureAwait(false);
+                await ProposeAsync("the join was never completed", e => e.DismissNode = new DismissNode { Node = node.Id.Value, Why = "expired" }).ConfigureAwait(false);
             }
         }
     }
 
-    /// <summary>One that was brought back meanwhile has another version, and is left alone. After a pause the time is written first, because that moves the ends.</summary>
+    /// <summary>
+    /// Purges expired deleted components. One that was restored in the meantime has a new version and is left alone. After a gap,
+    /// the time is written first, because that shifts the expiry times.
+    /// </summary>
     private async Task PurgeAsync(ClusterState state)
     {
         if (session.Time.NowMs - state.TimeMs >= Deletions.PaceMs && state.Running.Deleted.Values.Any(item => item.EndsMs > 0))
         {
-            await ProposeAsync("deleted components wait for their end", e => e.PassTime = new PassTime()).ConfigureAwait(false);
+            await ProposeAsync("deleted components are waiting to expire", e => e.PassTime = new PassTime()).ConfigureAwait(false);
             return;
         }
 
         foreach (var deleted in state.Running.Deleted.Values.Where(item => item.EndsMs > 0 && item.EndsMs <= session.Time.NowMs))
         {
-            await ProposeAsync("its time after the deletion is over", e => e.DeleteComponent = new DeleteComponent { Name = deleted.Name, IfVersion = deleted.Version, Data = LeftData.Purged.Word() }).ConfigureAwait(false);
+            await ProposeAsync("its retention period after the deletion has expired", e => e.DeleteComponent = new DeleteComponent { Name = deleted.Name, IfVersion = deleted.Version, Data = LeftData.Purged.Word() }).ConfigureAwait(false);
         }
     }
 

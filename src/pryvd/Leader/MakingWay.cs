@@ -8,7 +8,9 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Leader;
 
-/// <summary>Every write waits for the leader's disk, so a leader whose disk is full or slow hands over to a voter that is well (M14).</summary>
+/// <summary>
+/// Every write waits for the leader's disk, so a leader whose disk is full or slow transfers leadership to a healthy voter (M14).
+/// </summary>
 internal sealed class MakingWay(NodeHost host, MemberSession session)
 {
     private const int SilentTicks = 100;
@@ -28,7 +30,7 @@ internal sealed class MakingWay(NodeHost host, MemberSession session)
         await session.Runner.TransferAsync(heir.Member).ConfigureAwait(false);
     }
 
-    /// <summary>The voter that has most of the log, of those that are well.</summary>
+    /// <summary>Returns the healthy voter with the most up-to-date log.</summary>
     private Node? FindHeir()
     {
         var (state, status) = (session.Store.Read().State, session.Runner.Status);

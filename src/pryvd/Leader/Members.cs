@@ -18,13 +18,15 @@ using Node = Pryvd.Model.Node;
 
 namespace Pryvd.Leader;
 
-/// <summary>Changes of the members on the leader, one after the other, and the going of nodes.</summary>
+/// <summary>Changes the Raft membership on the leader, one change at a time, and removes nodes.</summary>
 internal sealed class Members(NodeHost host)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(8);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>What does not end in this time is ended by the node itself, once it knows that it is out.</summary>
+    /// <summary>
+    /// Instances that have not stopped by then are stopped by the node itself, once it learns that it was removed.
+    /// </summary>
     private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentDictionary<NodeId, bool> _leaving = new();
@@ -38,7 +40,10 @@ internal sealed class Members(NodeHost host)
         leader.Register<RemoveMemberRequest, WriteReply>("/pryv.v1.Raft/RemoveMember", RemoveAsync);
     }
 
-    /// <summary>Tries a change until no other is in its way; the changes are made anew each time, from the configuration of then.</summary>
+    /// <summary>
+    /// Retries a change until no other change is in progress. The change is rebuilt from the current configuration for each
+    /// attempt.
+    /// </summary>
     public Task ChangeAsync(MemberSession session, Func<IReadOnlyCollection<MemberChange>> changes) =>
         UntilDoneAsync(() => session.Runner.ChangeAsync(changes()));
 
@@ -75,10 +80,13 @@ internal sealed class Members(NodeHost host)
         }
     }
 
-    /// <summary>Whether somebody here is taking the node out at this moment.</summary>
+    /// <summary>Whether a call on this node is currently removing the node.</summary>
     public bool IsLeaving(NodeId node) => _leaving.ContainsKey(node);
 
-    /// <summary>The plan stops what has its home on a node that leaves. Once it is out, the same may run elsewhere (S7).</summary>
+    /// <summary>
+    /// Waits while the planner stops the instances whose home is on the leaving node. Once the node is removed, they may run
+    /// elsewhere (S7).
+    /// </summary>
     private static async Task EndInstancesAsync(MemberSession session, NodeId node)
     {
         var giveUp = Deadline.In(EndPatience);
@@ -92,8 +100,8 @@ internal sealed class Members(NodeHost host)
         held.Spec.KeepsData && !RunOnce.IsDone(held, status) && (held.Wanted || status is { State: not InstanceState.Stopped });
 
     /// <summary>
-    /// First the mark, so that a leader after us finishes what we began; the certificate is revoked last, because a voter's
-    /// word is needed for its own removal.
+    /// Marks the node as decommissioning first, so that the next leader can finish the removal. The certificate is revoked last,
+    /// because a voter must take part in its own removal.
     /// </summary>
     private static async Task BeginLeavingAsync(MemberSession session, Node node, string cause, Actor actor)
     {
@@ -105,7 +113,7 @@ internal sealed class Members(NodeHost host)
         }
     }
 
-    /// <summary>Takes the node's member out, then revokes its certificate; may be repeated.</summary>
+    /// <summary>Removes the node's member, then revokes its certificate. Idempotent.</summary>
     public async Task<WriteReply> FinishLeavingAsync(MemberSession session, Node node, string why, string cause, Actor actor, string requestId = "")
     {
         foreach (var member in session.Configuration.All.Where(m => m.Node == node.Id.Value).ToList())
@@ -122,7 +130,7 @@ internal sealed class Members(NodeHost host)
         catch (RpcException refusal) when (refusal.StatusCode == StatusCode.FailedPrecondition
             && session.Store.Read().State.Nodes.Find(node.Id) is { IsGone: true } gone)
         {
-            // The leader's duties came to the end of the same leaving first.
+            // The leader's duties finished the same removal first.
             return new WriteReply { Index = gone.Changed.Value };
         }
     }
@@ -133,7 +141,7 @@ internal sealed class Members(NodeHost host)
         var member = Find(session, request.Member);
         if (session.Store.Read().State.Nodes.Find(new NodeId(member.Node)) is { IsGone: false } node && node.Member == member.Id)
         {
-            // The node would stay behind, ready and without a member: it goes with it, and is told so.
+            // Decommission the node too. Otherwise it would stay ready without a member.
             return await DismissAsync(node.Name, "decommissioned", "its member was removed", actor).ConfigureAwait(false);
         }
 

@@ -2,7 +2,7 @@ using Pryvd.Planning;
 
 namespace Pryvd.Leader;
 
-/// <summary>Decisions as commands carry them.</summary>
+/// <summary>Converts the planner's decisions to their protobuf form for commands.</summary>
 internal static class Messages
 {
     public static Pryv.Internal.V1.Decision Of(Planning.Decision decision)

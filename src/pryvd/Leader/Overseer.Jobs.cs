@@ -9,21 +9,21 @@ using Pryvd.Planning;
 
 namespace Pryvd.Leader;
 
-/// <summary>Jobs: each is taken on a step at a time, from its record alone (R9).</summary>
+/// <summary>Drives jobs. Each advances one step at a time, based only on its record (R9).</summary>
 public sealed partial class Overseer
 {
-    /// <summary>Changes of jobs that are under way, and the job of each.</summary>
+    /// <summary>Maps each job change in flight to its job id.</summary>
     private readonly Dictionary<long, long> _steps = [];
 
-    /// <summary>Since when this leader has seen each job as it is.</summary>
+    /// <summary>When this leader first saw the current version of each job.</summary>
     private readonly Dictionary<long, (LogIndex Changed, TimeSpan Since)> _jobs = [];
 
-    /// <summary>A node that alone can lead works on itself in the end.</summary>
+    /// <summary>After this many attempts, a node that is the only possible leader runs the job step on itself.</summary>
     private const int MostHandOvers = 3;
 
     private static readonly TimeSpan HandOverEach = TimeSpan.FromSeconds(2);
 
-    /// <summary>Whether a job may begin by itself is looked at so often; that takes a look at all nodes and instances.</summary>
+    /// <summary>How often to check whether a job should start automatically. The check scans all nodes and instances.</summary>
     private static readonly TimeSpan BeginEach = TimeSpan.FromSeconds(1);
 
     private TimeSpan _begunAt;
@@ -38,7 +38,7 @@ public sealed partial class Overseer
             return;
         }
 
-        TryDo("beginning jobs that are due", BeginByItself);
+        TryDo("starting jobs that are due", BeginByItself);
         foreach (var id in _jobs.Keys.Where(id => _state.Jobs.GetValueOrDefault(id) is not { IsOpen: true }).ToList())
         {
             _jobs.Remove(id);
@@ -57,7 +57,7 @@ public sealed partial class Overseer
         }
     }
 
-    /// <summary>Primaries make way first: what follows can move without anybody waiting for it.</summary>
+    /// <summary>Switchovers of primaries start first, because a follower can then move without making any client wait.</summary>
     private void BeginByItself()
     {
         if (_now - _begunAt < BeginEach || _steps.ContainsValue(0))
@@ -105,7 +105,10 @@ public sealed partial class Overseer
         }
     }
 
-    /// <summary>A lease ends as of a moment that a quorum confirms, so a job that waits for it asks for one.</summary>
+    /// <summary>
+    /// A lease's expiry is judged as of a time that a quorum has confirmed, so a job that waits for one requests such a
+    /// confirmation.
+    /// </summary>
     private bool HasLeaseEnded(PlanInput input, Assignment held)
     {
         var hasEnded = input.LeaseHasEnded(held);

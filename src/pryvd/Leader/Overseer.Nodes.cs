@@ -4,13 +4,13 @@ using Pryvd.Model;
 
 namespace Pryvd.Leader;
 
-/// <summary>Verdicts on nodes, what they say of their instances, and planned stops.</summary>
+/// <summary>Handles node health verdicts, reported instance statuses and planned stops.</summary>
 public sealed partial class Overseer
 {
-    /// <summary>Proposals of a kind that are under way at a time.</summary>
+    /// <summary>Maximum number of node state changes that are proposed but not yet answered.</summary>
     private const int MostUnderWay = 256;
 
-    /// <summary>Each of at most some 2 KB, so that a command of them is well below its bound.</summary>
+    /// <summary>A status takes at most about 2 KB, so this many keep a command well below its size limit.</summary>
     private const int MostStatuses = 1_000;
 
     private readonly Dictionary<long, NodeId> _verdicts = [];
@@ -26,7 +26,7 @@ public sealed partial class Overseer
         var judgement = Judge.Of(_state, _view, self, Timing, _applied.Value, _now);
         if (judgement.Paused != _paused && judgement.Paused is null != _paused is null)
         {
-            Say(warning: true, $"{(judgement.Paused is null ? "verdicts go on" : judgement.Paused)}");
+            Say(warning: true, $"{(judgement.Paused is null ? "node failure detection has resumed" : judgement.Paused)}");
         }
 
         _paused = judgement.Paused;
@@ -42,10 +42,16 @@ public sealed partial class Overseer
         }
     }
 
-    /// <summary>A node that has just become one that is to report has as long for its first report as any other for its next.</summary>
+    /// <summary>
+    /// Starts the report timeout for nodes that have just become expected to report. They get as long for their first report as
+    /// other nodes get for their next one.
+    /// </summary>
     private void AwaitReports() => _view = _view.Await(Judge.Watched(_state).Select(node => node.Id), _now);
 
-    /// <summary>One command at a time, for all nodes: what comes while it is under way shares the next. So many nodes that turn at once cost few commands, and one that turns alone does not wait.</summary>
+    /// <summary>
+    /// Proposes the pending statuses of all nodes, one command at a time. Statuses that arrive meanwhile go into the next
+    /// command. Many simultaneous changes therefore cost few commands, and a single change is not delayed.
+    /// </summary>
     private void TellStatuses()
     {
         if (_telling is null && _news.Take(MostStatuses) is { } news)
@@ -63,7 +69,7 @@ public sealed partial class Overseer
         }
     }
 
-    /// <summary>A grace that is in the state may have been granted by a leader before this one.</summary>
+    /// <summary>Starts tracking every grace period in the state, including those that a previous leader granted.</summary>
     private void NoteGraces()
     {
         foreach (var node in _state.Running.Graces.Keys)
@@ -77,10 +83,13 @@ public sealed partial class Overseer
         }
     }
 
-    /// <summary>A grace that is being taken back is none: leases may not be made longer by it any more.</summary>
+    /// <summary>A grace period that is being revoked does not count, because it must not extend any more leases.</summary>
     private bool HasGrace(NodeId node) => _state.Running.Graces.ContainsKey(node) && !_graceProposals.ContainsValue(node);
 
-    /// <summary>Also for those that wait: the grace of the stop before may just have been taken back.</summary>
+    /// <summary>
+    /// Requests a grace period for every waiting report of a stopping node. The grace period of the node's previous stop may just
+    /// have been revoked.
+    /// </summary>
     private void AskForGraces()
     {
         foreach (var waiting in _waiting.Values.Where(waiting => waiting.Report.Stopping))
@@ -97,7 +106,9 @@ public sealed partial class Overseer
         }
     }
 
-    /// <summary>A grace is taken back when no lease that was made longer by it can be good any more, here or under a later leader.</summary>
+    /// <summary>
+    /// Revokes each grace period once no lease that it extended can still be valid, under this leader or a later one.
+    /// </summary>
     private void EndGraces()
     {
         foreach (var (node, (since, applied)) in _graces)
@@ -111,7 +122,10 @@ public sealed partial class Overseer
         }
     }
 
-    /// <summary>A longer dead timeout counted before: for how long leases of that length may be good is counted from when this leader knew of it.</summary>
+    /// <summary>
+    /// Records when this leader learned that the dead timeout used to be longer. The expiry of leases of that length is counted
+    /// from this time.
+    /// </summary>
     private void NoteFormer()
     {
         var former = _state.Cluster?.FormerDeadTimeoutMs ?? 0;
@@ -121,7 +135,10 @@ public sealed partial class Overseer
         }
     }
 
-    /// <summary>The longest lease is over, and every node had several times its former interval to hear of the new one.</summary>
+    /// <summary>
+    /// Clears the previous dead timeout once the longest lease has expired. By then every node has had several of its old report
+    /// intervals to learn the new value.
+    /// </summary>
     private void SettleDeadTimeout()
     {
         if (_former is { } former && _settling is null && _freshAsOf >= former.Since + HealthTiming.WaitFor(Timing.LongestLease))
@@ -130,13 +147,16 @@ public sealed partial class Overseer
         }
     }
 
-    /// <summary>A stop waits for its answer, which will be as long as the grace.</summary>
+    /// <summary>
+    /// Returns true if a stop report of the node is waiting for its reply, whose leases will be extended by the grace period.
+    /// </summary>
     private bool IsAskedFor(NodeId node) =>
         _waiting.GetValueOrDefault(node) is { Report.Stopping: true } || _inRound.GetValueOrDefault(node) is { Report.Stopping: true };
 
     /// <summary>
-    /// The next run of its daemon, which has read of the grace, claims all that the node holds and says that nothing of it can go on for longer than a
-    /// usual lease. No report from before the stop has read so far.
+    /// Returns true if the node's restarted daemon has applied the grace period, claims all of its leased instances, and reports
+    /// that none of them can run for longer than a normal lease. A report from before the stop cannot have reached that log
+    /// index.
     /// </summary>
     private bool IsBackFromStop(NodeId node, long applied) =>
         _view.Find(node) is { Stopping: false, Held: { } held } view && view.Applied >= applied && held <= Timing.LongestLease

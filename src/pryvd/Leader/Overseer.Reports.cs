@@ -5,10 +5,13 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Leader;
 
-/// <summary>Reports and the leases that are granted with their answers (invariant 7).</summary>
+/// <summary>Handles node reports and grants leases in the replies (invariant 7).</summary>
 public sealed partial class Overseer
 {
-    /// <summary>Reports that wait for the next round, and those of the round under way; one of each node.</summary>
+    /// <summary>
+    /// Reports that wait for the next confirmation round, and reports in the current round. Each holds at most one report per
+    /// node.
+    /// </summary>
     private readonly Dictionary<NodeId, Waiting> _waiting = [];
     private readonly Dictionary<NodeId, Waiting> _inRound = [];
     private long _lastRound;
@@ -18,7 +21,7 @@ public sealed partial class Overseer
 
     private void OnReported(OverseerEvent.Reported reported)
     {
-        var problem = !Leads ? "this node does not lead" : Problem(reported.Report);
+        var problem = !Leads ? "this node is not the leader" : Problem(reported.Report);
         if (problem is not null)
         {
             _effects.Add(new OverseerEffect.Refuse(reported.Ticket, problem));
@@ -45,7 +48,7 @@ public sealed partial class Overseer
     }
 
     private string? Problem(AgentReport report) => _state.Nodes.Find(new NodeId(report.NodeId)) is not { IsGone: false }
-        ? $"the cluster knows no node {Clip.To(report.NodeId, Names.MaxName)}, or it was taken out"
+        ? $"node {Clip.To(report.NodeId, Names.MaxName)} is unknown or was removed from the cluster"
         : ReportReader.Problem(report);
 
     private void Observe(NodeReport report)
@@ -60,13 +63,17 @@ public sealed partial class Overseer
     {
         _news.Put(report.Node, news);
 
-        // Such a status is a wish, changes who may take over, or ends a run at a set time: the next plan follows as soon as it is recorded.
+        // These statuses request a restart or another port, change which instance may take over, or finish a scheduled run. Plan
+        // again as soon as they are recorded.
         _waits |= news.Any(status => ReportReader.NoteOf(status) is StatusNote.RestartAwaited or StatusNote.PortTaken
             || _state.Running.Assignments.Find(InstanceId.Of(status.Component, status.Ordinal)) is { Role: InstanceRole.Follower } or { Spec.Schedule: not null });
         TellStatuses();
     }
 
-    /// <summary>One round is under way at a time: it speaks for what came before it began, not for what comes meanwhile.</summary>
+    /// <summary>
+    /// Starts a round in which a quorum confirms leadership. Only one round runs at a time, and it covers only the reports that
+    /// arrived before it started.
+    /// </summary>
     private void BeginRound(bool isNeeded)
     {
         if (_round is not null || !(isNeeded || _waiting.Count > 0))
@@ -96,7 +103,7 @@ public sealed partial class Overseer
         _inRound.Clear();
         if (!confirmed.Leads)
         {
-            reports.ForEach(item => _effects.Add(new OverseerEffect.Refuse(item.Ticket, "a quorum did not confirm that this node leads")));
+            reports.ForEach(item => _effects.Add(new OverseerEffect.Refuse(item.Ticket, "a quorum did not confirm that this node is the leader")));
             return;
         }
 
@@ -125,7 +132,7 @@ public sealed partial class Overseer
         _effects.Add(new OverseerEffect.Reply(waiting.Ticket, reply));
     }
 
-    /// <summary>Whether the instance is the node's, and no decision is under way that may take it away.</summary>
+    /// <summary>Returns true if the claimed instance is assigned to the node and no pending decision may take it away.</summary>
     private bool IsValid(Claim claim, NodeId node) =>
         _state.Running.Assignments.Find(claim.Instance) is { IsLeased: true } held
         && held.Node == node && held.Generation == claim.Generation && !_undecided.Contains(claim.Instance);
@@ -142,7 +149,7 @@ public sealed partial class Overseer
     {
         if (reports.Remove(node, out var older))
         {
-            _effects.Add(new OverseerEffect.Refuse(older.Ticket, "a later report of the node took its place"));
+            _effects.Add(new OverseerEffect.Refuse(older.Ticket, "a newer report from the node replaced this one"));
         }
     }
 

@@ -10,30 +10,36 @@ using Pryvd.Planning;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// What a leader does about components and nodes: reports in, verdicts, leases, plans, proposals and answers out. Single-threaded and
-/// without I/O or a clock, so that the simulator runs it as it is.
+/// The leader's logic for components and nodes. It takes reports and produces health verdicts, leases, plans, proposals and
+/// replies. It is single-threaded and has no I/O or clock, so the simulator can run it unchanged.
 /// </summary>
-/// <param name="self">The node that it runs on.</param>
+/// <param name="self">The local node.</param>
 public sealed partial class Overseer(NodeId self)
 {
-    /// <summary>In one command; a plan of more goes out in several at once, each for itself.</summary>
+    /// <summary>A plan with more decisions is split into several independent commands, which are proposed together.</summary>
     private const int MostDecisions = 1_000;
 
-    /// <summary>As many as place all instances that a cluster may have; the rest of a larger plan comes with the next.</summary>
+    /// <summary>
+    /// Enough commands to place the maximum number of instances of a cluster. The rest of a larger plan is left to the next plan.
+    /// </summary>
     private const int MostCommands = 20;
 
-    /// <summary>A plan is made at least so often while something waits, whatever seems to have changed: what nodes have left is looked at then. And so soon after an instance lost its data or fails again and again, because another copy may take over.</summary>
+    /// <summary>
+    /// Maximum time between plans while something is waiting, even if nothing seems to have changed, so that the free resources
+    /// of nodes are checked again. It also applies after an instance loses its data or enters a crash loop, because another copy
+    /// may take over.
+    /// </summary>
     private static readonly TimeSpan PlanAtLeast = TimeSpan.FromSeconds(2);
 
-    /// <summary>And so often where nothing does.</summary>
+    /// <summary>Maximum time between plans while nothing is waiting.</summary>
     private static readonly TimeSpan PlanCalmly = TimeSpan.FromSeconds(30);
 
-    /// <summary>Leases that have ended are taken out of the book so often.</summary>
+    /// <summary>How often expired leases are removed from the lease table.</summary>
     private static readonly TimeSpan PruneEach = TimeSpan.FromSeconds(1);
 
     private readonly List<OverseerEffect> _effects = [];
 
-    /// <summary>Instances that a decision under way may take from their nodes: no lease of them is granted.</summary>
+    /// <summary>Instances that a pending decision may take from their nodes. No lease is granted for them.</summary>
     private readonly HashSet<InstanceId> _undecided = [];
     private ClusterState _state = ClusterState.Empty;
     private LogIndex _applied = LogIndex.Zero;
@@ -44,7 +50,7 @@ public sealed partial class Overseer(NodeId self)
     private TimeSpan _freshAsOf;
     private TimeSpan _plannedAt;
 
-    /// <summary>A cluster's time that a command had, and when it was applied here.</summary>
+    /// <summary>The cluster time of the latest command, and the local time at which it was applied.</summary>
     private (long Ms, TimeSpan At) _time;
     private long _lastProposal;
     private readonly HashSet<long> _deciding = [];
@@ -56,33 +62,40 @@ public sealed partial class Overseer(NodeId self)
     private bool _waits;
     private bool _waitsForTime;
 
-    /// <summary>When the next run at a set time is due, in the cluster's time.</summary>
+    /// <summary>Cluster time at which the next scheduled run is due.</summary>
     private long? _dueMs;
     private TimeSpan _prunedAt;
     private string? _paused;
     private string _nonsense = "";
 
-    /// <summary>The instance of a user, by component and key. There may be a million users, so they are not in the state.</summary>
+    /// <summary>
+    /// Looks up the instance of a user by component and key. There may be a million users, so they are not in the in-memory
+    /// state.
+    /// </summary>
     public Func<string, string, InstanceId?> HomeOf { get; init; } = (_, _) => null;
 
     public bool Leads { get; private set; }
 
-    /// <summary>What a plan would be made from now; null while this node does not lead.</summary>
+    /// <summary>The current input of the planner, or null if this node is not the leader.</summary>
     public PlanInput? Input => Leads ? new() { State = _state, View = _view, Leases = _leases, Now = _now, FreshAsOf = _freshAsOf, TimeMs = TimeMs } : null;
 
-    /// <summary>Why nobody is called silent now, or null.</summary>
+    /// <summary>The reason why node failure detection is paused, or null if it is running.</summary>
     public string? Paused => _paused;
 
-    /// <summary>How many plans it has made.</summary>
+    /// <summary>Number of plans computed so far.</summary>
     public long Plans { get; private set; }
 
-    /// <summary>The cluster's time goes on between commands. This clock counts from the last one, so that a wrong one is not asked.</summary>
+    /// <summary>
+    /// Current cluster time: the time of the latest command plus the monotonic time since. The wall clock is not used, because it
+    /// may be wrong.
+    /// </summary>
     private long TimeMs => _time.Ms + (long)(_now - _time.At).TotalMilliseconds;
 
     private HealthTiming Timing => HealthTiming.Of(_state);
 
-    /// <param name="happened">What is new.</param>
-    /// <param name="now">On a monotonic clock; never less than at the step before.</param>
+    /// <summary>Processes one event and returns the effects to carry out.</summary>
+    /// <param name="happened">The event to process.</param>
+    /// <param name="now">Monotonic time, never less than in the previous call.</param>
     public IReadOnlyList<OverseerEffect> Step(OverseerEvent happened, TimeSpan now)
     {
         _effects.Clear();
@@ -90,7 +103,7 @@ public sealed partial class Overseer(NodeId self)
         Take(happened);
         if (Leads && happened is OverseerEvent.Reported or OverseerEvent.Answered)
         {
-            // An instance may stand still until its job goes on.
+            // Advance jobs now, because an instance may be paused until its job continues.
             DriveJobs();
         }
 
@@ -112,12 +125,12 @@ public sealed partial class Overseer(NodeId self)
         }
     }
 
-    /// <summary>A leader that stood still heard nothing meanwhile (H6).</summary>
+    /// <summary>A stalled leader could not receive reports, so the stall does not count toward any node's timeout (H6).</summary>
     private void NoticeAbsence(TimeSpan now)
     {
         if (Leads && now - _now >= Timing.Suspect)
         {
-            Say(warning: true, $"this leader stood still for {(now - _now).TotalSeconds:F1} s; that time counts for no node's silence");
+            Say(warning: true, $"this leader was stalled for {(now - _now).TotalSeconds:F1} s; that time does not count toward any node's timeout");
             _view = _view.Without(now - _now);
         }
 
@@ -132,7 +145,7 @@ public sealed partial class Overseer(NodeId self)
         (_decidedAt, _isUnknown, _mayStillApply, _time) = (null, false, false, (led.TimeMs, _now));
         _deciding.Clear();
         _undecided.Clear();
-        ForgetReports("the leader has just begun to lead");
+        ForgetReports("this node has just become the leader");
         (_former, _settling, _handOvers) = (null, null, 0);
         NoteGraces();
         NoteFormer();
@@ -142,7 +155,7 @@ public sealed partial class Overseer(NodeId self)
     private void End()
     {
         Leads = false;
-        ForgetReports("this node leads no more");
+        ForgetReports("this node is no longer the leader");
     }
 
     private void OnChanged(ClusterState state, LogIndex applied)
@@ -165,12 +178,18 @@ public sealed partial class Overseer(NodeId self)
         SettleDecide();
     }
 
-    /// <summary>How instances do changes a plan at once only where something waits; what else is replicated always may.</summary>
+    /// <summary>
+    /// A change of instance statuses triggers a new plan only while something is waiting. Other changes to nodes, settings or
+    /// assignments always do.
+    /// </summary>
     private bool IsNewToPlan(ClusterState before, ClusterState now) =>
         !ReferenceEquals(before.Nodes, now.Nodes) || !ReferenceEquals(before.Settings, now.Settings)
         || (!ReferenceEquals(before.Running, now.Running) && (_waits || !before.Running.OrdersTheSameAs(now.Running)));
 
-    /// <summary>Whether another copy may have to take over from an instance since the last plan.</summary>
+    /// <summary>
+    /// Returns true if an instance has lost its data or entered a crash loop since the last plan, so that another copy may have
+    /// to take over.
+    /// </summary>
     private bool HasNewTrouble()
     {
         var now = _state.Running.Statuses;
@@ -200,7 +219,9 @@ public sealed partial class Overseer(NodeId self)
         BeginRound(isNeeded: _waitsForTime || _jobWaitsForLease || _leases.Count > 0 || _former is not null);
     }
 
-    /// <summary>Verdicts under way come first: nodes that fell silent together are planned for together.</summary>
+    /// <summary>
+    /// Planning waits for pending verdicts, so that nodes that became unresponsive together are handled in one plan.
+    /// </summary>
     private bool MayDecide() => _decidedAt is null && _deciding.Count == 0 && _verdicts.Count == 0 && HasHeardAll();
 
     private void PruneLeases()
@@ -212,8 +233,8 @@ public sealed partial class Overseer(NodeId self)
     }
 
     /// <summary>
-    /// A new leader waits for every node's first report, or for as long as that takes at most: else the first to report would get all. Also for those
-    /// that are dead: a site that was shut down and is booted again is full of them.
+    /// A new leader waits for every node's first report, for at most two report intervals. Otherwise the first node to report
+    /// would get all instances. Dead nodes are waited for too, because a site that boots after a shutdown has many of them.
     /// </summary>
     private bool HasHeardAll() =>
         _now - _leases.LedSince >= 2 * Timing.ReportInterval || Judge.Watched(_state).All(node => _view.Find(node.Id) is not null);
@@ -255,7 +276,10 @@ public sealed partial class Overseer(NodeId self)
         }
     }
 
-    /// <summary>Does what depends on what people wrote. A fault there ends neither this leader nor, after it, the next ones.</summary>
+    /// <summary>
+    /// Runs work that depends on user input and reports any exception as a fault, so that the input cannot crash this leader and
+    /// then each of its successors.
+    /// </summary>
     private void TryDo(string work, Action action)
     {
         try
@@ -274,7 +298,7 @@ public sealed partial class Overseer(NodeId self)
         var text = string.Join("; ", problems.Take(10));
         if (text.Length > 0 && text != _nonsense)
         {
-            Say(warning: true, $"a plan was refused, and nothing of it is proposed; this is a fault of the planner: {text}");
+            Say(warning: true, $"a plan failed validation and was discarded; this is a bug in the planner: {text}");
         }
 
         _nonsense = text;
@@ -298,13 +322,13 @@ public sealed partial class Overseer(NodeId self)
         _settling = _settling == answered.Proposal ? null : _settling;
         if (answered.Message.Length > 0)
         {
-            Say(warning: false, $"a proposal did not hold: {answered.Message}");
+            Say(warning: false, $"a proposal was rejected: {answered.Message}");
         }
     }
 
     /// <summary>
-    /// Decisions are under way until the outcome of all is in the state. What may still be applied is not forgotten: until other
-    /// decisions were, which come after it in the log.
+    /// Decisions are pending until all their outcomes are in the state. A decision with an unknown outcome may still be applied,
+    /// so its instances stay undecided until a decision later in the log has been applied.
     /// </summary>
     private void SettleDecide()
     {

@@ -2,32 +2,34 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Leader;
 
-/// <summary>What the overseer wants done.</summary>
+/// <summary>An action that the leader loop asks its runner to carry out.</summary>
 public abstract record OverseerEffect
 {
     private OverseerEffect()
     {
     }
 
-    /// <summary>Ask a quorum whether this node leads; answered by <see cref="OverseerEvent.Confirmed"/>.</summary>
+    /// <summary>
+    /// Asks a quorum to confirm that this node is the leader. The result arrives as <see cref="OverseerEvent.Confirmed"/>.
+    /// </summary>
     public sealed record Confirm(long Round) : OverseerEffect;
 
-    /// <summary>Answered by <see cref="OverseerEvent.Answered"/>.</summary>
-    /// <param name="Command">The command and its cause; version, time and actor are filled in by who proposes it.</param>
+    /// <summary>Proposes a command. The result arrives as <see cref="OverseerEvent.Answered"/>.</summary>
+    /// <param name="Command">The command and its cause. The runner fills in version, time and actor.</param>
     public sealed record Propose(long Proposal, CommandEnvelope Command) : OverseerEffect;
 
     public sealed record Reply(long Ticket, AgentReportReply Message) : OverseerEffect;
 
-    /// <summary>The report is not answered; the node tries again.</summary>
+    /// <summary>Rejects a report. The node retries.</summary>
     public sealed record Refuse(long Ticket, string Reason) : OverseerEffect;
 
-    /// <summary>Another voter shall lead, because this node is to be updated.</summary>
+    /// <summary>Transfers leadership to another voter, because this node is about to be updated.</summary>
     public sealed record HandOver : OverseerEffect;
 
-    /// <summary>A fault of this program holds up one piece of work; the others go on.</summary>
-    /// <param name="Work">In the middle of a sentence.</param>
+    /// <summary>Reports a bug in pryvd that blocks one task. The other tasks continue.</summary>
+    /// <param name="Work">Description of the task, worded to fit into the middle of a sentence.</param>
     public sealed record Fault(string Work, Exception Failure) : OverseerEffect;
 
-    /// <summary>For the daemon's log.</summary>
+    /// <summary>Writes a message to the daemon's log.</summary>
     public sealed record Say(bool Warning, string Message) : OverseerEffect;
 }

@@ -4,52 +4,53 @@ using Pryvd.Model;
 
 namespace Pryvd.Leader;
 
-/// <summary>What the overseer hears.</summary>
+/// <summary>An input to the leader loop.</summary>
 public abstract record OverseerEvent
 {
     private OverseerEvent()
     {
     }
 
-    /// <summary>This node leads, has committed an entry of its own term, and has applied all that was committed before.</summary>
+    /// <summary>This node is the leader, has committed an entry of its own term, and has applied all earlier entries.</summary>
     public sealed record Led(ClusterState State, LogIndex Applied, Epoch Epoch) : OverseerEvent
     {
-        /// <summary>The cluster's time. The last command may be much older.</summary>
+        /// <summary>Current cluster time. The time of the last command may be much older.</summary>
         public long TimeMs { get; init; } = State.TimeMs;
     }
 
-    /// <summary>This node leads no more.</summary>
+    /// <summary>This node is no longer the leader.</summary>
     public sealed record Lost : OverseerEvent;
 
-    /// <summary>Something was applied.</summary>
+    /// <summary>The state changed because a command was applied.</summary>
     public sealed record Changed(ClusterState State, LogIndex Applied) : OverseerEvent;
 
-    /// <summary>A node's report came in, and its name is that of its certificate.</summary>
-    /// <param name="Ticket">For the answer.</param>
+    /// <summary>A node's report arrived. The node id in the report matches the sender's certificate.</summary>
+    /// <param name="Ticket">Matches the reply to the request.</param>
     public sealed record Reported(long Ticket, AgentReport Report) : OverseerEvent;
 
-    /// <summary>Answers <see cref="OverseerEffect.Confirm"/>.</summary>
-    /// <param name="Leads">A quorum said, after the round began, that this node leads; the state holds all that was committed before it began.</param>
+    /// <summary>The result of <see cref="OverseerEffect.Confirm"/>.</summary>
+    /// <param name="Leads">True if a quorum confirmed this node's leadership after the round started. The state then includes
+    /// everything committed before the round.</param>
     public sealed record Confirmed(long Round, bool Leads, ClusterState State, LogIndex Applied) : OverseerEvent;
 
-    /// <summary>Answers <see cref="OverseerEffect.Propose"/>.</summary>
-    /// <param name="Index">Where it was applied.</param>
-    /// <param name="Message">What was refused of it, or empty.</param>
+    /// <summary>The result of <see cref="OverseerEffect.Propose"/>.</summary>
+    /// <param name="Index">Log index at which the command was applied.</param>
+    /// <param name="Message">Why the command or a part of it was rejected, or empty.</param>
     public sealed record Answered(long Proposal, ProposalFate Fate, LogIndex Index, string Message) : OverseerEvent;
 
-    /// <summary>Time passed.</summary>
+    /// <summary>A periodic timer tick.</summary>
     public sealed record Tick : OverseerEvent;
 }
 
-/// <summary>What became of a proposal.</summary>
+/// <summary>The outcome of a proposal.</summary>
 public enum ProposalFate
 {
-    /// <summary>It was applied, or some of it was refused at apply.</summary>
+    /// <summary>The command was applied, although the state machine may have rejected parts of it.</summary>
     Applied,
 
-    /// <summary>It was not taken and never will be.</summary>
+    /// <summary>The command was not accepted and will never be applied.</summary>
     NotTaken,
 
-    /// <summary>It may come to be applied or not.</summary>
+    /// <summary>The command may or may not be applied later.</summary>
     Unknown,
 }

@@ -13,13 +13,18 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Leader;
 
-/// <summary>Gives the overseer its events on one thread, and does what it wants done. One for each session of a member.</summary>
+/// <summary>
+/// Feeds events to the leader loop on a single thread and carries out its effects. Each member session has one runner.
+/// </summary>
 internal sealed class OverseerRunner(MemberSession session, ILogger logger)
 {
     private const int MostInbox = 20_000;
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Plans take at most such a part of the time, however large the cluster.</summary>
+    /// <summary>
+    /// Ticks are spaced at least this many times their own duration apart, which limits the share of time spent planning in a
+    /// cluster of any size.
+    /// </summary>
     private const int Rest = 5;
 
     private readonly Channel<OverseerEvent> _inbox = Channel.CreateBounded<OverseerEvent>(new BoundedChannelOptions(MostInbox) { SingleReader = true });
@@ -32,10 +37,10 @@ internal sealed class OverseerRunner(MemberSession session, ILogger logger)
     private volatile PlanInput? _input;
     private volatile string? _paused;
 
-    /// <summary>What a plan would be made from now; null while this node does not lead.</summary>
+    /// <summary>The current input of the planner, or null if this node is not the leader.</summary>
     public PlanInput? Input => _input;
 
-    /// <summary>Why nobody is called silent now, or null.</summary>
+    /// <summary>The reason why node failure detection is paused, or null if it is running.</summary>
     public string? Paused => _paused;
 
     /// <summary>Runs until the session ends.</summary>
@@ -60,8 +65,12 @@ internal sealed class OverseerRunner(MemberSession session, ILogger logger)
         Step(new OverseerEvent.Lost());
     }
 
-    /// <summary>A node's report; the answer comes when a quorum has confirmed that this node leads, where leases are wanted.</summary>
-    /// <exception cref="NotLeaderException">It does not, or the report was not answered; the node asks again.</exception>
+    /// <summary>
+    /// Handles a node's report. If the report claims leases, the reply waits until a quorum has confirmed that this node is the
+    /// leader.
+    /// </summary>
+    /// <exception cref="NotLeaderException">This node is not the leader, or the report was rejected. The node
+    /// retries.</exception>
     public async Task<AgentReportReply> ReportAsync(AgentReport report, CancellationToken cancel)
     {
         var answer = new TaskCompletionSource<AgentReportReply>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -75,7 +84,7 @@ internal sealed class OverseerRunner(MemberSession session, ILogger logger)
         if (!_inbox.Writer.TryWrite(new OverseerEvent.Reported(ticket, report)))
         {
             TakeTicket(ticket);
-            throw new RpcException(new Status(StatusCode.ResourceExhausted, $"The leader has {MostInbox} reports and answers to see to; the node reports again."));
+            throw new RpcException(new Status(StatusCode.ResourceExhausted, $"The leader's queue is full ({MostInbox} reports and replies). The node will retry."));
         }
 
         return await answer.Task.WaitAsync(cancel).ConfigureAwait(false);
@@ -90,7 +99,7 @@ internal sealed class OverseerRunner(MemberSession session, ILogger logger)
             await _inbox.Writer.WriteAsync(new OverseerEvent.Tick()).ConfigureAwait(false);
             await Task.WhenAny(ended, session.IsElected ? Task.Delay(Pace) : moved).ConfigureAwait(false);
 
-            // The tick before is done when the inbox has come to this one: who plans for long ticks less often.
+            // Uses the duration of the last completed tick: a leader that takes long to plan ticks less often.
             var took = Volatile.Read(ref _lastStepTicks) * 1.0 / Stopwatch.Frequency;
             var rest = TimeSpan.FromSeconds(took * Rest) - Stopwatch.GetElapsedTime(clock);
             if (rest > TimeSpan.Zero)
@@ -105,7 +114,8 @@ internal sealed class OverseerRunner(MemberSession session, ILogger logger)
     private long _lastStepTicks;
 
     /// <summary>
-    /// Leading begins with a round of its own: what was committed before is applied then. A new term is a new leader, though the node may be the same.
+    /// Tracks leadership changes. Leadership starts with a read-index round, after which all earlier commits are applied. A new
+    /// term counts as a new leader, even on the same node.
     /// </summary>
     private async Task FollowLeadershipAsync()
     {
@@ -128,7 +138,7 @@ internal sealed class OverseerRunner(MemberSession session, ILogger logger)
         }
     }
 
-    /// <summary>The state is that of the moment in which the event is given: it never goes back.</summary>
+    /// <summary>Refreshes the state in the event at delivery, so that the loop never sees the state go backwards.</summary>
     private OverseerEvent Current(OverseerEvent happened) => happened is OverseerEvent.Confirmed confirmed
         ? confirmed with { State = session.Store.Read().State, Applied = session.Store.Applied }
         : happened;
@@ -166,7 +176,7 @@ internal sealed class OverseerRunner(MemberSession session, ILogger logger)
     private async Task HandOverAsync()
     {
         var isDone = await LeaveFlow.HandOverAsync(session, CancellationToken.None).ConfigureAwait(false);
-        logger.LogInformation("A job needs this node: leadership {Outcome}", isDone ? "was handed over" : "could not be handed over, no other voter took it in time");
+        logger.LogInformation("A job needs this node: leadership {Outcome}", isDone ? "was handed over" : "could not be handed over, because no other voter took over in time");
     }
 
     private async Task ConfirmAsync(long round)
@@ -193,11 +203,14 @@ internal sealed class OverseerRunner(MemberSession session, ILogger logger)
     {
         null => null,
         { Code: not ReplyCodes.Ok } => reply.Message,
-        { Refused.Count: > 0 } => $"{reply.Refused.Count} of it: {string.Join("; ", reply.Refused.Take(3).Select(item => item.Reason))}",
+        { Refused.Count: > 0 } => $"{reply.Refused.Count} of its items: {string.Join("; ", reply.Refused.Take(3).Select(item => item.Reason))}",
         _ => "",
     };
 
-    /// <summary>Answers are as many as there are proposals and rounds under way, so there is room in the end; a session that has ended needs none.</summary>
+    /// <summary>
+    /// Waits for space in the inbox. Space always becomes available, because there is only one result per pending proposal or
+    /// round. After the session has ended, the event is dropped.
+    /// </summary>
     private async Task GiveAsync(OverseerEvent happened)
     {
         while (await _inbox.Writer.WaitToWriteAsync().ConfigureAwait(false))

@@ -7,10 +7,13 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Leader;
 
-/// <summary>The leader's side of promotion: while fewer members answer than there shall be, an observer that may vote is asked to become a candidate, one at a time.</summary>
+/// <summary>
+/// The leader's side of promotion. While fewer members respond than are configured, it asks eligible observers, one at a time, to
+/// become candidates.
+/// </summary>
 internal sealed class Promotion(MemberSession session, CurrentOverseer overseeing)
 {
-    /// <summary>As long as autopilot waits before it calls a voter dead.</summary>
+    /// <summary>Matches the time after which autopilot considers a voter dead.</summary>
     private const int DeadTicks = 1000;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
@@ -33,14 +36,17 @@ internal sealed class Promotion(MemberSession session, CurrentOverseer overseein
         }
     }
 
-    /// <summary>Autopilot spreads voters over datacenters, so a candidate comes from where there are fewest members; by id among equals.</summary>
+    /// <summary>
+    /// Picks the observer from the datacenter with the fewest members, because autopilot spreads voters over datacenters. Ties
+    /// are broken by node id.
+    /// </summary>
     private Node? Choose(ClusterState state)
     {
         var members = session.Configuration.Members.Values.ToList();
         var half = state.Nodes.Living.FirstOrDefault(n => members.Any(m => m.Id == n.Member && !Answers(m.Id)) && IsFit(n));
         if (half is not null || members.Count(m => m.Wanted != WantedRole.Observer && Answers(m.Id)) >= state.Settings.Members || members.Count >= Configuration.MaxMembers)
         {
-            // A node whose log is to be a member's but that still observes was interrupted on its way.
+            // A node that is configured as a member but still runs as an observer was interrupted during its promotion.
             return half;
         }
 
@@ -68,7 +74,7 @@ internal sealed class Promotion(MemberSession session, CurrentOverseer overseein
         }
         catch (RpcException failure)
         {
-            session.Parts.Logger.LogInformation("Observer {Node} does not become a candidate now: {Reason}", node.Name, failure.Status.Detail);
+            session.Parts.Logger.LogInformation("Observer {Node} cannot become a candidate now: {Reason}", node.Name, failure.Status.Detail);
         }
     }
 }

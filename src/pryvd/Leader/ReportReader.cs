@@ -7,24 +7,26 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Leader;
 
-/// <summary>Reads reports as they come from the wire: bounded, and of what they say only what can be.</summary>
+/// <summary>Converts reports from their wire format, limiting sizes and clamping values to their valid ranges.</summary>
 internal static class ReportReader
 {
-    /// <summary>A node claims and tells of no more at a time; it has the rest for the next report.</summary>
+    /// <summary>Maximum length of each list in a report. A node sends the rest with its next report.</summary>
     public const int MostItems = 10_000;
 
-    /// <summary>As many statuses as a node tells at a time: there may be more that it did not tell.</summary>
+    /// <summary>Maximum number of statuses that a node sends in one report. A report with this many may be incomplete.</summary>
     private const int FullStatuses = 500;
 
-    /// <summary>As many jobs as may be under way.</summary>
+    /// <summary>Equals the maximum number of concurrent jobs.</summary>
     private const int MostWork = 100;
 
     private const int LongestText = 500;
 
-    /// <summary>No lease is longer; what says so is no reason to wait for a year.</summary>
+    /// <summary>
+    /// No lease is longer than this. Larger reported values are clamped, so that they cannot make the leader wait indefinitely.
+    /// </summary>
     private const long MostHeldMs = 3_600_000;
 
-    /// <summary>What is wrong with it, or null.</summary>
+    /// <summary>Returns an error message, or null if the report is valid.</summary>
     public static string? Problem(AgentReport report)
     {
         if (report.Statuses.Count > MostItems || report.Claims.Count > MostItems || report.Homes.Count > MostItems || report.Tags.Count > TagSet.MaxTags || report.RunId.Length > Names.MaxName)
@@ -59,7 +61,9 @@ internal static class ReportReader
         Work = [.. report.Work.Take(MostWork).Select(Read).OfType<WorkResult>()],
     };
 
-    /// <summary>The statuses that are news: of an assignment that the node holds, and not as recorded.</summary>
+    /// <summary>
+    /// Returns the reported statuses that belong to a current assignment of the node and differ from the recorded ones.
+    /// </summary>
     public static List<StatusRecord> News(AgentReport report, ComponentTables running)
     {
         var news = new List<StatusRecord>();

@@ -10,10 +10,14 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Leader;
 
-/// <summary>Decommissions nodes that were dead for longer than the policy allows (M10), one at a time. Why one is kept is said once.</summary>
-/// <param name="session">The leader's.</param>
-/// <param name="members">Dismisses them.</param>
-/// <param name="missedFor">For how long this leader has heard nothing of a node; null while it gives no verdicts.</param>
+/// <summary>
+/// Decommissions nodes that have been dead for longer than the policy allows (M10), one at a time. The reason for keeping a node
+/// is reported once.
+/// </summary>
+/// <param name="session">The leader's session.</param>
+/// <param name="members">Removes the nodes from the cluster.</param>
+/// <param name="missedFor">Returns how long this leader has had no report from a node, or null while failure detection is
+/// paused.</param>
 internal sealed class Retiring(MemberSession session, Members members, Func<NodeId, TimeSpan?> missedFor)
 {
     private readonly Dictionary<NodeId, string> _kept = [];
@@ -43,13 +47,15 @@ internal sealed class Retiring(MemberSession session, Members members, Func<Node
         }
     }
 
-    /// <summary>The disk is asked only for a node that this leader has missed for long enough.</summary>
+    /// <summary>
+    /// Reads the node's history from disk only if the node has been unresponsive to this leader for long enough.
+    /// </summary>
     private bool IsDue(ClusterState state, Node node) =>
         missedFor(node.Id) is { } missed
         && Retirement.IsDue(state.Settings.RetireAfterMinutes, TimeSpan.MaxValue, missed)
         && Retirement.IsDue(state.Settings.RetireAfterMinutes, DeadFor(state, node), missed);
 
-    /// <summary>The newest step comes first.</summary>
+    /// <summary>Returns the time since the node was last declared dead. The history lists the newest entry first.</summary>
     private TimeSpan DeadFor(ClusterState state, Node node) =>
         session.Store.Read().NodeHistory(node.Id).FirstOrDefault(step => step.To == NodeState.Dead) is { } death
             ? TimeSpan.FromMilliseconds(session.Time.NowMs - state.PastMs(death.TimeMs))
@@ -67,7 +73,7 @@ internal sealed class Retiring(MemberSession session, Members members, Func<Node
         var envelope = RequestIds.Envelope("", Self, obstacle);
         envelope.KeepNode = new KeepNode { NodeId = node.Id.Value };
         await LeaderCalls.ProposeAsync(session, envelope).ConfigureAwait(false);
-        session.Parts.Logger.LogWarning("Node {Node} is dead for longer than {Setting} allows, and is kept: {Reason}", node.Name, SettingRule.RetireAfterMinutes.Key, obstacle);
+        session.Parts.Logger.LogWarning("Node {Node} has been dead for longer than {Setting} allows, but is not retired: {Reason}", node.Name, SettingRule.RetireAfterMinutes.Key, obstacle);
         _kept[node.Id] = obstacle;
     }
 

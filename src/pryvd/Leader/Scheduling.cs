@@ -10,7 +10,7 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Leader;
 
-/// <summary>Starts a backup of everything when the schedule says so (S5).</summary>
+/// <summary>Starts a backup of everything when the backup schedule is due (S5).</summary>
 internal sealed class Scheduling(MemberSession session)
 {
     public async Task RunAsync(ClusterState state)
@@ -23,6 +23,6 @@ internal sealed class Scheduling(MemberSession session)
         var envelope = RequestIds.Envelope("", new Actor(session.NodeName, -1, 0), $"the schedule in {BackupSettings.ScheduleKey}");
         envelope.PutJob = JobRecords.Of(new JobChange(BackupJob.Of(state, subjects), []) { Saved = [BackupSettings.Scheduled] });
         var reply = await LeaderCalls.ProposeAsync(session, envelope).ConfigureAwait(false);
-        session.Parts.Logger.LogInformation("Job {Job} makes the backups that are due", reply.Versions.FirstOrDefault());
+        session.Parts.Logger.LogInformation("Started job {Job} for the scheduled backups", reply.Versions.FirstOrDefault());
     }
 }

@@ -4,8 +4,8 @@ using Pryvd.Model;
 namespace Pryvd.Leader;
 
 /// <summary>
-/// What nodes said of their instances and is not recorded yet: of each node what it said last. Nodes are served in the order in which they came
-/// to say something, so that no flood keeps one from being heard.
+/// Instance statuses that nodes have reported and that are not yet recorded. Only each node's latest report is kept. Nodes are
+/// served in arrival order, so a flood of reports cannot starve any node.
 /// </summary>
 internal sealed class StatusNews
 {
@@ -28,7 +28,10 @@ internal sealed class StatusNews
         }
     }
 
-    /// <summary>The news of as many nodes as there is room for; null when there are none. Of one node with more than that the rest comes with its next report.</summary>
+    /// <summary>
+    /// Takes the statuses of as many nodes as fit within the limit, or returns null if there are none. If a single node exceeds
+    /// the limit, the rest arrives with its next report.
+    /// </summary>
     public RecordStatuses? Take(int most)
     {
         var command = new RecordStatuses();

@@ -11,10 +11,12 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Leader;
 
-/// <summary>Moves users away from nodes that are short of resources, one at a time and so many an hour as the setting allows (S3).</summary>
-/// <param name="session">The leader's.</param>
-/// <param name="scores">What nodes say of how well they are; null while this leader knows nothing.</param>
-/// <param name="patience">How long a node has to be short: a peak moves nobody.</param>
+/// <summary>
+/// Moves users off nodes that are short of resources, one at a time and within the configured hourly limit (S3).
+/// </summary>
+/// <param name="session">The leader's session.</param>
+/// <param name="scores">Returns the health scores that nodes report, or null while this leader has no reports.</param>
+/// <param name="patience">How long a node must be short of resources, so that a brief peak moves no user.</param>
 internal sealed class UserRelieving(MemberSession session, Func<Func<NodeId, int?>?> scores, TimeSpan patience)
 {
     private const int Looked = 100;
@@ -43,7 +45,7 @@ internal sealed class UserRelieving(MemberSession session, Func<Func<NodeId, int
         }
     }
 
-    /// <summary>One that no job has touched lately: what has failed once would fail again.</summary>
+    /// <summary>Picks a user that no recent job has involved, because a move that failed once would fail again.</summary>
     private User? UserOf(ClusterState state, ReliefOf relief)
     {
         var touched = state.Jobs.Values.SelectMany(job => job.Subjects).Select(UserEvent.KeyOf).ToHashSet(StringComparer.Ordinal);

@@ -7,15 +7,16 @@ using Pryvd.Specs.Yaml;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// A machine made from an image: its configuration names peers and a file with a token, and it joins them by itself. It tries until it is in a cluster, this one or
-/// one that a person makes or joins meanwhile; status says what holds it up.
+/// Joins a cluster automatically when the configuration names peers and a token file, as on a machine created from an image.
+/// Retries until the node is in a cluster, even one that an operator creates or joins meanwhile. The status command shows why
+/// joining fails.
 /// </summary>
 internal static class AutoJoin
 {
     private static readonly TimeSpan Shortest = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(60);
 
-    /// <summary>Returns when the node is in a cluster, or at once when nothing is configured.</summary>
+    /// <summary>Returns when the node is in a cluster, or immediately if automatic joining is not configured.</summary>
     public static async Task RunAsync(NodeHost host, CancellationToken stop)
     {
         if (host.Options is not { Peers.Count: > 0, TokenFile: { } file })
@@ -32,8 +33,8 @@ internal static class AutoJoin
             catch (Exception failure) when (failure is RpcException or IdentityException)
             {
                 var reason = failure is RpcException rpc ? LostCall.Reason(rpc) : failure.Message;
-                host.Explain($"It does not join by itself yet: {reason}");
-                host.Logger.LogWarning("This node does not join by itself yet: {Reason} It tries again in {Seconds} s", reason, pause.TotalSeconds);
+                host.Explain($"Automatic join has not succeeded yet: {reason}");
+                host.Logger.LogWarning("Automatic join has not succeeded yet: {Reason} Retrying in {Seconds} s", reason, pause.TotalSeconds);
                 await Task.Delay(pause, host.Clock, stop).ConfigureAwait(false);
             }
         }
@@ -48,7 +49,7 @@ internal static class AutoJoin
 
         var (text, problem) = FileText.Of(KeyFile.Read(file));
         var token = text?.Trim() ?? throw new IdentityException($"{file} {problem}");
-        host.Logger.LogInformation("Joining {Peers} by itself", string.Join(", ", host.Options.Peers));
+        host.Logger.LogInformation("Joining {Peers} automatically", string.Join(", ", host.Options.Peers));
         await JoinFlow.RunAsync(host, host.Options.Peers, token, "", [], until: null, stop).ConfigureAwait(false);
         return true;
     }

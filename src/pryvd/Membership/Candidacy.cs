@@ -11,12 +11,13 @@ using Pryvd.Store;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// An observer becomes a candidate: the leader makes it a learner under a new member id, and its log begins where its
-/// state is. After a crash in between the mark is still there, it observes on, and the leader asks it again.
+/// Turns an observer into a candidate: the leader adds it as a learner with a new member id, and its log starts at the position
+/// of its state. After a crash in between, the observer marker file still exists, so the node continues as an observer and the
+/// leader asks it again.
 /// </summary>
 internal static class Candidacy
 {
-    private const string HeldUp = "This observer does not become a candidate: somebody reads its state's file, which cannot be made durable meanwhile";
+    private const string HeldUp = "This observer cannot become a candidate now: a reader is blocking the checkpoint of its state database";
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
@@ -40,12 +41,15 @@ internal static class Candidacy
         }
     }
 
-    /// <summary>Looked at before the leader is asked, who makes a new member each time: no node is to change its membership again and again for nothing.</summary>
+    /// <summary>
+    /// Checked before contacting the leader, because every request creates a new member. This avoids repeated, useless membership
+    /// changes.
+    /// </summary>
     private static bool CanBeDurable(NodeHost host, StateStore store)
     {
         if (host.Trouble is { KeepsFromLeading: true } trouble)
         {
-            host.Logger.LogInformation("This observer does not become a candidate: {Reason}", trouble.Text);
+            host.Logger.LogInformation("This observer cannot become a candidate: {Reason}", trouble.Text);
             return false;
         }
 
@@ -71,7 +75,7 @@ internal static class Candidacy
         }
         catch (RpcException refusal)
         {
-            host.Logger.LogInformation("This observer does not become a candidate: {Reason}", refusal.Status.Detail);
+            host.Logger.LogInformation("This observer cannot become a candidate: {Reason}", refusal.Status.Detail);
             return null;
         }
     }
@@ -92,8 +96,11 @@ internal static class Candidacy
         await host.StartSessionAsync().ConfigureAwait(false);
     }
 
-    /// <summary>The log begins where the state is, and the state is durable first: what a power cut took from it there would be no log to apply again from.</summary>
-    /// <returns>False, with nothing made, while a reader holds that up.</returns>
+    /// <summary>
+    /// Creates a log that starts at the position of the state. The state is checkpointed first, because there would be no log
+    /// entries to replay what a power cut loses.
+    /// </summary>
+    /// <returns>False if a reader blocks the checkpoint. Nothing is created in that case.</returns>
     internal static bool TryMakeLog(DataFolder folder, RejoinReply admitted)
     {
         using var store = StateStore.Open(folder.Path);

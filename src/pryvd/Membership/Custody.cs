@@ -3,13 +3,13 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Membership;
 
-/// <summary>The cluster's keys, where this node holds them.</summary>
+/// <summary>Loads the cluster's keys, if this node has them.</summary>
 internal static class Custody
 {
-    /// <summary>The keys, to be disposed of after use.</summary>
-    /// <exception cref="Grpc.Core.RpcException">This node has none.</exception>
+    /// <summary>Loads the keys. The caller must dispose them.</summary>
+    /// <exception cref="Grpc.Core.RpcException">This node does not have the keys.</exception>
     public static CustodyKeys Require(NodeHost host) => host.IdentityFolder.Custody.Exists
         ? host.IdentityFolder.Custody.Load()
         : throw Errors.Conflict(
-            "This node leads but does not hold the cluster's keys. Hand leadership to another voter with 'pryvd raft transfer', and try again.");
+            "This node is the leader but does not have the cluster's keys. Transfer leadership to another voter with 'pryvd raft transfer', and try again.");
 }

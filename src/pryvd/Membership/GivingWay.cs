@@ -6,14 +6,17 @@ using Pryvd.Sessions;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// One identity lives once (M14). A copy is refused when it starts (<see cref="StartCheck"/>). Where the two did not reach each other then, the one that the cluster
-/// does not know gives way as soon as they do.
+/// Ensures that a node identity runs on only one machine (M14). A clone is rejected at startup (<see cref="StartCheck"/>). If the
+/// two machines could not reach each other then, the one that the cluster does not know stops as soon as they can.
 /// </summary>
 internal sealed class GivingWay(NodeHost host, ClusterSession session)
 {
     private long _askedAt = host.Clock.GetTimestamp();
 
-    /// <summary>Whether this node runs here alone. That is in doubt when the cluster knows it elsewhere, or does not speak to it.</summary>
+    /// <summary>
+    /// Returns true if this node runs only on this machine. Peers are queried only if the cluster has another address for the
+    /// node or the leader is not in contact.
+    /// </summary>
     public async Task<bool> IsAloneAsync()
     {
         var self = session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId));
@@ -35,7 +38,7 @@ internal sealed class GivingWay(NodeHost host, ClusterSession session)
         {
             if (problem.RunsAt is not null)
             {
-                // What runs here runs on the other machine, too.
+                // Stop the local instances, because they also run on the other machine.
                 await host.RetireAsync(session, problem.Message).ConfigureAwait(false);
                 After(problem, host, session.Parts);
                 await host.Workloads.EndRunsAsync().ConfigureAwait(false);
@@ -45,7 +48,10 @@ internal sealed class GivingWay(NodeHost host, ClusterSession session)
         }
     }
 
-    /// <summary>What follows when the node does not run. One with an old disk comes back without it; a copy says that it is there, as long as it is refused; and what ends by itself is waited for.</summary>
+    /// <summary>
+    /// Handles a session that may not run. A node with an outdated disk rejoins without its data. A clone keeps announcing itself
+    /// for as long as it is rejected. A temporary error is retried.
+    /// </summary>
     public static void After(SessionException problem, NodeHost host, SessionParts parts)
     {
         if (problem.DiskMs is { } diskMs)

@@ -1,50 +1,51 @@
 namespace Pryvd.Membership;
 
-/// <summary>Work on snapshots while no daemon runs. Both calls throw <see cref="OfflineSnapshotException"/>.</summary>
+/// <summary>
+/// Snapshot operations that need no running daemon. Both methods throw <see cref="OfflineSnapshotException"/> on failure.
+/// </summary>
 public interface IOfflineSnapshots
 {
-    /// <summary>Reads a snapshot to its end and checks it.</summary>
+    /// <summary>Reads the whole snapshot and verifies it.</summary>
     Task<SnapshotFacts> Inspect(string file, CancellationToken stop);
 
-    /// <summary>Makes a snapshot the state of a new epoch, in an empty data folder.</summary>
+    /// <summary>Restores a snapshot into an empty data folder, as the state of a new epoch.</summary>
     Task<RestoredState> Restore(RestoreRequest request, CancellationToken stop);
 }
 
-/// <summary>What to restore, where, and under which name.</summary>
-/// <param name="File">The snapshot.</param>
+/// <summary>The parameters of a snapshot restore.</summary>
+/// <param name="File">Path of the snapshot.</param>
 /// <param name="DataDir">An empty folder, or one that does not exist yet.</param>
-/// <param name="IdentityDir">Where the node's identity goes; null for a folder in <paramref name="DataDir"/>.</param>
-/// <param name="RecoveryKey">Text of the recovery key that init wrote; opens the authority's keys.</param>
-/// <param name="Node">Name of the node that continues; null for this machine's name.</param>
-/// <param name="Address">Where its peers reach it, HOST:PORT; null to find it out.</param>
+/// <param name="IdentityDir">Folder for the node's identity, or null for a folder in <paramref name="DataDir"/>.</param>
+/// <param name="RecoveryKey">Text of the recovery key that init wrote. It decrypts the keys of the certificate authority.</param>
+/// <param name="Node">Name of the restored node, or null for this machine's name.</param>
+/// <param name="Address">HOST:PORT at which peers reach the node, or null to detect it.</param>
 public sealed record RestoreRequest(string File, string DataDir, string? IdentityDir, string RecoveryKey, string? Node, string? Address)
 {
-    /// <summary>Without the key, so that it reaches no log.</summary>
+    /// <summary>Omits the recovery key, so that it is never logged.</summary>
     public override string ToString() => $"{File} to {DataDir}";
 }
 
 /// <summary>The result of a restore.</summary>
 /// <param name="Cluster">Name of the cluster.</param>
-/// <param name="Node">Name of the node that continues.</param>
-/// <param name="Epoch">The epoch that begins here.</param>
-/// <param name="Index">The index from which it continues.</param>
-/// <param name="LostNodes">Nodes that have to join again.</param>
+/// <param name="Node">Name of the restored node.</param>
+/// <param name="Epoch">The new epoch.</param>
+/// <param name="Index">Log index from which the cluster continues.</param>
+/// <param name="LostNodes">Nodes that must join again.</param>
 public sealed record RestoredState(string Cluster, string Node, long Epoch, long Index, IReadOnlyList<string> LostNodes);
 
-/// <summary>The checked header of a snapshot.</summary>
-/// <param name="Format">Version of the file's format.</param>
-/// <param name="Cluster">Name of its cluster.</param>
-/// <param name="ClusterId">Id of its cluster.</param>
-/// <param name="Epoch">Epoch in which it was taken.</param>
-/// <param name="Term">Term of the last entry that it holds.</param>
-/// <param name="Index">Index of that entry.</param>
-/// <param name="ClusterVersion">The lowest version of daemon that understands it.</param>
-/// <param name="Digest">Hash of the rows, as raft digest prints it.</param>
+/// <summary>The verified header of a snapshot.</summary>
+/// <param name="Format">Version of the file format.</param>
+/// <param name="Cluster">Name of the cluster.</param>
+/// <param name="Epoch">Epoch in which the snapshot was taken.</param>
+/// <param name="Term">Term of the last included log entry.</param>
+/// <param name="Index">Index of the last included log entry.</param>
+/// <param name="ClusterVersion">Lowest daemon version that can read the snapshot.</param>
+/// <param name="Digest">Hash of the rows, as printed by raft digest.</param>
 /// <param name="Bytes">Size of the file.</param>
-/// <param name="Nodes">Number of nodes in it.</param>
-/// <param name="Vars">Number of variables in it.</param>
+/// <param name="Nodes">Number of nodes.</param>
+/// <param name="Vars">Number of variables.</param>
 public sealed record SnapshotFacts(
     int Format, string Cluster, string ClusterId, long Epoch, long Term, long Index, uint ClusterVersion, string Digest, long Bytes, int Nodes, int Vars);
 
-/// <summary>A snapshot that cannot be read or restored; the message says what happened, why and what to do.</summary>
+/// <summary>Thrown when a snapshot cannot be read or restored. The message says what happened, why, and what to do.</summary>
 public sealed class OfflineSnapshotException(string message, Exception? cause = null) : Exception(message, cause);

@@ -12,14 +12,16 @@ using Pryvd.Sessions;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Makes a cluster of this node alone. The first command is kept in a file until it is applied, and cluster.json is written
-/// last, so that a crash leaves either a node in no cluster or one that finishes by itself.
+/// Creates a single-node cluster. The bootstrap command is stored in a file until it is applied, and cluster.json is written
+/// last. After a crash, the node is therefore either in no cluster or completes the setup automatically.
 /// </summary>
 internal static class InitFlow
 {
     private const string RecoveryFile = "recovery.key";
 
-    /// <summary>The path of the recovery key. The session has started, the first command is not applied yet.</summary>
+    /// <summary>
+    /// Returns the path of the recovery key. On return the session has started, but the bootstrap command is not yet applied.
+    /// </summary>
     public static async Task<string> RunAsync(NodeHost host, string clusterName, string group, IEnumerable<VarWrite> vars)
     {
         Leftovers.MoveAside(host.Folder, "before-init", host.Clock.GetUtcNow());
@@ -58,7 +60,7 @@ internal static class InitFlow
         return recoveryPath;
     }
 
-    /// <summary>The first command while it waits to be applied.</summary>
+    /// <summary>Path of the file that stores the bootstrap command until it is applied.</summary>
     public static string BootstrapPath(DataFolder folder) => Path.Combine(folder.Path, "bootstrap.bin");
 
     private static IssuedCertificate Issue(NodeHost host, ClusterAuthority authority, CertifiedName name, DateTimeOffset now)

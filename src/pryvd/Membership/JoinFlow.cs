@@ -12,8 +12,8 @@ using Pryvd.Rpc;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// A node that has a token becomes a member. Nothing is kept here but a key until the leader has admitted it, and a
-/// repeated try with the same token and key gets the same admission.
+/// Joins a cluster with a token. Only a key is stored locally until the leader has admitted the node. A retry with the same token
+/// and key gets the same admission.
 /// </summary>
 internal static class JoinFlow
 {
@@ -21,8 +21,8 @@ internal static class JoinFlow
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Returns when the session has started; the caller waits for the state to arrive.</summary>
-    /// <param name="until">The peers are asked again until then; once where it is null.</param>
+    /// <summary>Returns when the session has started. The caller must wait for the state to be replicated.</summary>
+    /// <param name="until">Deadline for retries, or null to try each peer once.</param>
     public static async Task RunAsync(
         NodeHost host, IReadOnlyList<HostAndPort> peers, string tokenText, string group, IEnumerable<VarWrite> vars, DateTime? until, CancellationToken cancel)
     {
@@ -36,7 +36,7 @@ internal static class JoinFlow
             return;
         }
 
-        throw new IdentityException("The admitting node handed out another authority than the token names; do not trust it.");
+        throw new IdentityException("The admitting node returned a different certificate authority than the token names. Do not trust that node.");
     }
 
     private static AdmitRequest MakeRequest(NodeHost host, string token, string group, IEnumerable<VarWrite> vars)
@@ -64,7 +64,7 @@ internal static class JoinFlow
             }
             catch (RpcException failure) when (failure.StatusCode == StatusCode.Unavailable && DateTime.UtcNow + Pause < until)
             {
-                host.Logger.LogInformation("{Reason} They are asked again", failure.Status.Detail);
+                host.Logger.LogInformation("{Reason} Retrying", failure.Status.Detail);
                 await Task.Delay(Pause, cancel).ConfigureAwait(false);
             }
         }
@@ -78,7 +78,7 @@ internal static class JoinFlow
         {
             try
             {
-                // The cluster is told the address that this peer, of all networks, sees.
+                // On a machine with several networks, advertise the address that this peer sees.
                 await host.Own.LookAsync([$"{peer}"]).ConfigureAwait(false);
                 request.Node.Address = host.Address;
                 return await AskAsync(host, peer, token, request, cancel).ConfigureAwait(false);
@@ -108,7 +108,7 @@ internal static class JoinFlow
         }
         catch (RpcException) when (refusal is not null)
         {
-            throw new RpcException(new Status(StatusCode.FailedPrecondition, $"{peer} is not of the cluster that the token is for. {refusal}"));
+            throw new RpcException(new Status(StatusCode.FailedPrecondition, $"{peer} does not belong to the cluster that issued the token. {refusal}"));
         }
     }
 

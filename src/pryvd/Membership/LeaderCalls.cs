@@ -13,8 +13,8 @@ using Actor = Pryvd.Model.Actor;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Calls that only the leader can answer. On the leader they run here; elsewhere the call is handed to the leader as it
-/// is, and again to the next one while leadership moves, with one request id throughout, so that it counts once.
+/// Dispatches calls that only the leader can answer. On the leader they run locally. Other nodes forward the call unchanged and
+/// retry when leadership changes, always with the same request id, so that the call takes effect once.
 /// </summary>
 public sealed class LeaderCalls(NodeHost host)
 {
@@ -28,11 +28,11 @@ public sealed class LeaderCalls(NodeHost host)
     private sealed record Handler(MessageParser Parser, Func<IMessage, Actor, CancellationToken, Task<IMessage>> Run, bool IsQuick);
 
     /// <summary>
-    /// What the leader does for a method, with the state as of now, as any read: a new leader may have to apply what its predecessors
-    /// committed, and one who was deposed may not know it yet (invariant 6).
+    /// Registers a leader handler that runs after a linearizable read barrier. A new leader may still have to apply what its
+    /// predecessors committed, and a deposed leader may not yet know that it was deposed (invariant 6).
     /// </summary>
-    /// <param name="method">Its full name.</param>
-    /// <param name="handle">Throws RpcException for errors that the caller is to see.</param>
+    /// <param name="method">Full name of the method.</param>
+    /// <param name="handle">Throws RpcException for errors that the caller should see.</param>
     public void Register<TRequest, TReply>(string method, Func<TRequest, Actor, CancellationToken, Task<TReply>> handle)
         where TRequest : IMessage<TRequest>, new()
         where TReply : IMessage<TReply> =>
@@ -43,16 +43,19 @@ public sealed class LeaderCalls(NodeHost host)
                 : await handle(request, actor, cancel).ConfigureAwait(false),
             isQuick: false);
 
-    /// <summary>What the leader does for a method that needs no state, or looks after it itself.</summary>
-    /// <param name="method">Its full name.</param>
-    /// <param name="handle">Throws RpcException for errors that the caller is to see.</param>
-    /// <param name="isQuick">It may run on the thread that reads what another node hands over, which others wait for.</param>
+    /// <summary>
+    /// Registers a leader handler without a read barrier, for a method that needs no state or ensures freshness itself.
+    /// </summary>
+    /// <param name="method">Full name of the method.</param>
+    /// <param name="handle">Throws RpcException for errors that the caller should see.</param>
+    /// <param name="isQuick">True if the handler is fast enough to run on the thread that reads forwarded calls, where it delays
+    /// other calls.</param>
     public void Register<TRequest>(string method, Func<TRequest, Actor, CancellationToken, Task<IMessage>> handle, bool isQuick)
         where TRequest : IMessage<TRequest>, new() =>
         _handlers[method] = new Handler(
             new MessageParser<TRequest>(() => new TRequest()), (request, actor, cancel) => handle((TRequest)request, actor, cancel), isQuick);
 
-    /// <summary>Answers a call of the local socket or of a joining node, by the leader.</summary>
+    /// <summary>Runs a call from the local socket or from a joining node on the leader.</summary>
     public Task<TReply> CallAsync<TReply>(IMessage request, ServerCallContext context, Actor actor)
         where TReply : IMessage<TReply>, new() =>
         CallAsync<TReply>(context.Method, request, actor, context.Deadline, context.CancellationToken);
@@ -85,7 +88,7 @@ public sealed class LeaderCalls(NodeHost host)
         }
     }
 
-    /// <summary>A call that another node handed over: answered here or not at all.</summary>
+    /// <summary>Handles a call that another node forwarded. The call is never forwarded again.</summary>
     public async Task<ByteString> AnswerAsync(string method, ByteString request, Actor actor, CancellationToken cancel)
     {
         var handler = Find(method);
@@ -98,13 +101,15 @@ public sealed class LeaderCalls(NodeHost host)
         return reply.ToByteString();
     }
 
-    /// <summary>Proposes a command on the leader and waits until it is applied; refusals become errors that say why.</summary>
-    /// <exception cref="NotLeaderException">Leadership was lost; the same request id may be tried again.</exception>
+    /// <summary>
+    /// Proposes a command on the leader and waits until it is applied. A rejection is thrown as an error with the reason.
+    /// </summary>
+    /// <exception cref="NotLeaderException">Leadership was lost. The caller may retry with the same request id.</exception>
     public static async Task<CommandReply> ProposeAsync(ClusterSession session, CommandEnvelope envelope) =>
         ReplyOf(await session.ProposeAsync(envelope).ConfigureAwait(ConfigureAwaitOptions.ForceYielding));
 
-    /// <summary>What the state machine said.</summary>
-    /// <inheritdoc cref="ProposeAsync"/>
+    /// <summary>Returns the state machine's reply, or throws if the command was rejected.</summary>
+    /// <exception cref="NotLeaderException">Leadership was lost. The caller may retry with the same request id.</exception>
     public static CommandReply ReplyOf(ProposalResult result)
     {
         switch (result.Status)
@@ -127,7 +132,7 @@ public sealed class LeaderCalls(NodeHost host)
 
     private Handler Find(string method) => _handlers.TryGetValue(method, out var handler)
         ? handler
-        : throw new RpcException(new Status(StatusCode.Unimplemented, $"The leader does not know {method}; it may be of an older version."));
+        : throw new RpcException(new Status(StatusCode.Unimplemented, $"The leader does not support {method}; it may run an older version."));
 
     private Task<IMessage> HandleAsync(string method, IMessage request, Actor actor, CancellationToken cancel) =>
         host.RequireSession().Leads ? Find(method).Run(request, actor, cancel) : throw new NotLeaderException();
@@ -163,10 +168,13 @@ public sealed class LeaderCalls(NodeHost host)
         }
     }
 
-    /// <summary>A leader of an earlier release refuses what it does not know in words that do not say so.</summary>
+    /// <summary>
+    /// Adds an upgrade hint if the leader runs an older release, whose rejection of an unknown feature does not mention the
+    /// version.
+    /// </summary>
     private static string WithAge(string message, ClusterSession session, PeerAt leader, StatusCode refused) =>
         refused is StatusCode.InvalidArgument or StatusCode.Unimplemented && session.Store.Read().State.Nodes.Find(new Model.NodeId(leader.Node)) is { CommandVersion: < CommandVersions.Known } older
-            ? $"{Model.Sentence.Of(message)} Node {older.Name} leads, and has pryvd {CommandVersions.ReleaseOf(older)}: if this is new, upgrade that node first."
+            ? $"{Model.Sentence.Of(message)} The leader, node {older.Name}, runs pryvd {CommandVersions.ReleaseOf(older)}: if this is a newer feature, upgrade that node first."
             : message;
 
     private static class Replies<TReply>

@@ -5,13 +5,16 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Membership;
 
-/// <summary>The end of a membership: leadership first, then, once the cluster has let the node go, identity and data.</summary>
+/// <summary>
+/// The steps of leaving a cluster: first transfer leadership, then, once the cluster has removed the node, wipe its identity and
+/// data.
+/// </summary>
 internal static class LeaveFlow
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Hands leadership to another voter; returns whether this node does not lead any more.</summary>
+    /// <summary>Transfers leadership to another voter. Returns true if this node is no longer the leader.</summary>
     public static async Task<bool> HandOverAsync(MemberSession session, CancellationToken cancel)
     {
         var giveUp = Deadline.In(Patience);
@@ -24,7 +27,9 @@ internal static class LeaveFlow
         return session.Runner.Status.Role != RaftRole.Leader;
     }
 
-    /// <summary>Where log and state are kept, or null when they are not.</summary>
+    /// <summary>
+    /// Wipes the node's membership. Returns the folder to which the log and state were moved, or null if none was kept.
+    /// </summary>
     public static async Task<string?> WipeAsync(NodeHost host, bool purge)
     {
         await host.StopSessionAsync().ConfigureAwait(false);

@@ -4,10 +4,10 @@ using System.Globalization;
 
 namespace Pryvd.Membership;
 
-/// <summary>Log and state of an earlier membership: moved aside, never deleted unasked.</summary>
+/// <summary>The log and state of a previous membership. They are moved aside, and deleted only on request.</summary>
 internal static class Leftovers
 {
-    /// <summary>Moves what is there into a folder of its own; the folder's path, or null when there was nothing.</summary>
+    /// <summary>Moves the existing files into a new folder. Returns its path, or null if there was nothing to move.</summary>
     public static string? MoveAside(DataFolder folder, string reason, DateTimeOffset now)
     {
         if (!Directory.Exists(folder.Path))
@@ -39,7 +39,7 @@ internal static class Leftovers
         }
         catch (DirectoryNotFoundException) when (!Path.Exists(item))
         {
-            // A database takes away what it has beside its file when the last one who reads it is done.
+            // SQLite deletes its auxiliary files when the last reader closes the database.
         }
     }
 

@@ -3,7 +3,7 @@ using Pryv.Consensus;
 
 namespace Pryvd.Membership;
 
-/// <summary>Random ids that are never used twice.</summary>
+/// <summary>Generates random member and node ids, which are never reused.</summary>
 internal static class MemberIds
 {
     public static MemberId New() => new(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)) | 1);

@@ -6,12 +6,16 @@ using Pryvd.Sessions.Pulling;
 
 namespace Pryvd.Membership;
 
-/// <summary>What a node that was admitted begins with: the empty log of a new member, or an observer's mark. Everything else comes from the peers.</summary>
+/// <summary>
+/// Creates the initial data of an admitted node: an empty log for a member, or a marker file for an observer. Everything else is
+/// replicated from peers.
+/// </summary>
 internal static class NewData
 {
-    /// <param name="folder">Where.</param>
-    /// <param name="clusterId">Of which cluster.</param>
-    /// <param name="member">The member that the node is to be; empty for an observer.</param>
+    /// <summary>Creates the log or the observer marker.</summary>
+    /// <param name="folder">The node's data folder.</param>
+    /// <param name="clusterId">Id of the cluster.</param>
+    /// <param name="member">The node's new member id, or empty for an observer.</param>
     /// <param name="epoch">The cluster's epoch.</param>
     public static void Create(DataFolder folder, string clusterId, string member, Epoch epoch)
     {
@@ -23,7 +27,7 @@ internal static class NewData
 
         var id = MemberId.TryParse(member, out var parsed)
             ? parsed
-            : throw new IdentityException($"The cluster gave the member id '{member}', which is none.");
+            : throw new IdentityException($"The cluster assigned the invalid member id '{member}'.");
         DurableLog.Create(new LibcDisk(folder.LogPath), IdentityOf(clusterId, id, epoch), LogBase.Empty, default, LogOptions.Default).Dispose();
     }
 

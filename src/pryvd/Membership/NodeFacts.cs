@@ -5,14 +5,14 @@ using Pryvd.Identity;
 
 namespace Pryvd.Membership;
 
-/// <summary>What a node says of itself.</summary>
+/// <summary>The information that this node reports about itself.</summary>
 internal static class NodeFacts
 {
     /// <summary>The version of this build.</summary>
     public static string Version { get; } =
         typeof(NodeFacts).Assembly.GetName().Version is { } version ? $"{version.Major}.{version.Minor}.{version.Build}" : "0.0.0";
 
-    /// <summary>This node as a record; id and certificate may still be missing.</summary>
+    /// <summary>Builds the record of this node. The id and certificate may still be missing.</summary>
     public static NodeRecord Record(NodeHost host, string nodeId, string member, string group, IssuedCertificate? issued)
     {
         using var sealing = host.IdentityFolder.SealingKey();

@@ -13,7 +13,8 @@ using Pryvd.Store;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// What this daemon is: new (in no cluster), joining, running, or stopped with a problem; and the steps between them, one at a time.
+/// Owns the daemon's membership phase: new (in no cluster), joining, running, or stopped with an error. Transitions between
+/// phases run one at a time.
 /// </summary>
 public sealed class NodeHost : IAsyncDisposable
 {
@@ -36,10 +37,11 @@ public sealed class NodeHost : IAsyncDisposable
         IdentityFolder = new IdentityFolder(Folder.IdentityPath);
         if (IdentityFolder.Exists)
         {
-            // The socket answers before log and state are read: what has an identity is not new meanwhile, and takes no init.
-            (Standing, Problem) = (NodeStanding.Joining, "The daemon is starting: log and state are being read.");
+            // The socket answers before the log and state are loaded. A node with an identity must not look new during that time,
+            // or it would accept an init.
+            (Standing, Problem) = (NodeStanding.Joining, "The daemon is starting and is loading its log and state.");
 
-            // Keys and certificates are read and checked while the ports are opened.
+            // Load and verify keys and certificates while the ports are being opened.
             _loading = Task.Run(IdentityFolder.Load);
             _ahead = HasState ? StateAhead.Begin(Folder) : null;
         }
@@ -47,17 +49,17 @@ public sealed class NodeHost : IAsyncDisposable
 
     public DaemonOptions Options { get; }
 
-    /// <summary>Where this node is reached.</summary>
+    /// <summary>Tracks the address at which peers reach this node.</summary>
     public OwnAddress Own { get; }
 
-    /// <summary>host:port under which peers reach this node now.</summary>
+    /// <summary>The host:port at which peers currently reach this node.</summary>
     public string Address => Own.Current;
 
     public TimeProvider Clock { get; }
 
     public SeenCopy Copy { get; }
 
-    /// <summary>Fires when the daemon ends.</summary>
+    /// <summary>Cancelled when the daemon shuts down.</summary>
     internal CancellationToken Ending => _stop.Token;
 
     public ILogger Logger { get; }
@@ -76,65 +78,70 @@ public sealed class NodeHost : IAsyncDisposable
         }
     } = NodeStanding.New;
 
-    /// <summary>Why it stands where it does, when that is not as it should be.</summary>
+    /// <summary>Why the node is not running normally, or empty.</summary>
     public string Problem { get; private set; } = "";
 
-    /// <summary>Null unless the node is in a cluster and runs, or has stopped with its state still readable.</summary>
+    /// <summary>Null unless the node is running in a cluster, or has stopped with its state still readable.</summary>
     public ClusterSession? Session => _session;
 
     /// <summary>Null while the node is in no cluster.</summary>
     public NodeIdentity? Identity => _session?.Identity ?? _identity;
 
-    /// <summary>What keeps this node from working as it should; null for nothing.</summary>
+    /// <summary>The condition that impairs this node, such as a full disk, or null.</summary>
     public Model.NodeTrouble? Trouble { get; set; }
 
-    /// <summary>Ends when the process must: something failed after which nothing here can be relied on.</summary>
+    /// <summary>Completes when the process must exit because of an unrecoverable failure.</summary>
     public Task<Exception> Fatal => _fatal.Task;
 
-    /// <summary><see cref="Standing"/> has a new value.</summary>
+    /// <summary>Raised when <see cref="Standing"/> changes.</summary>
     public event Action? StandingChanged;
 
-    /// <summary>A session has started; its duties may begin.</summary>
+    /// <summary>Raised when a session has started, so that its background tasks can start.</summary>
     public event Action<ClusterSession>? Started;
 
     public IWorkloads Workloads => _workloads();
 
-    /// <exception cref="Grpc.Core.RpcException">The node does not run in a cluster.</exception>
+    /// <summary>Returns the running session.</summary>
+    /// <exception cref="Grpc.Core.RpcException">The node is not running in a cluster.</exception>
     public ClusterSession RequireSession() => Standing switch
     {
         NodeStanding.Running when _session is { } session => session,
-        NodeStanding.Running => throw Errors.NoLeader("This node is between two steps of its membership"),
+        NodeStanding.Running => throw Errors.NoLeader("This node's cluster membership is changing"),
         NodeStanding.Stopped => throw Errors.Stopped(Problem),
         NodeStanding.Joining => throw Errors.NoLeader("This node is still joining its cluster"),
         _ => throw Errors.NotInCluster(),
     };
 
-    /// <exception cref="NotLeaderException">The node is no member.</exception>
+    /// <summary>Returns the running member session.</summary>
+    /// <exception cref="NotLeaderException">The node is not a member.</exception>
     public MemberSession RequireMember() => RequireSession() as MemberSession ?? throw new NotLeaderException();
 
-    /// <summary>The state for stale reads: also that of a node that stopped applying.</summary>
+    /// <summary>Returns the state for stale reads, even if the node has stopped applying commands.</summary>
     public StateStore RequireStore() => _session?.Store ?? RequireSession().Store;
 
-    /// <summary>Takes up what the data folder says: nothing, a membership, or one that lost its log.</summary>
+    /// <summary>Resumes from the data folder, which holds no membership, a complete one, or one that has lost its log.</summary>
     public async Task StartAsync()
     {
         using var turn = await _turns.TakeAsync().ConfigureAwait(false);
         if (_session is not null)
         {
-            // Somebody was quicker than we with an init or join over the socket.
+            // An init or join over the socket has already started a session.
             return;
         }
 
         if (!IdentityFolder.Exists)
         {
-            Logger.LogInformation("This node is in no cluster yet; 'pryvd init' makes one, 'pryvd join' joins one");
+            Logger.LogInformation("This node is not in a cluster yet; create one with 'pryvd init' or join one with 'pryvd join'");
             return;
         }
 
         await TakeUpAsync(_loading is null ? IdentityFolder.Load() : await _loading.ConfigureAwait(false)).ConfigureAwait(false);
     }
 
-    /// <summary>Runs a step that changes what this node is; steps wait for each other. One that fails half-way leaves what the data folder says.</summary>
+    /// <summary>
+    /// Runs a step that changes this node's membership. Steps run one at a time. If a step fails halfway, the node resumes from
+    /// the contents of the data folder.
+    /// </summary>
     public async Task<T> ChangeAsync<T>(Func<Task<T>> step)
     {
         using var turn = await _turns.TakeAsync().ConfigureAwait(false);
@@ -151,7 +158,9 @@ public sealed class NodeHost : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts as the member or observer that the data folder says. Called within a step.</summary>
+    /// <summary>
+    /// Starts a member or observer session, depending on the data folder. Must be called within a membership step.
+    /// </summary>
     public Task StartSessionAsync() => StartSessionAsync(IdentityFolder.Load());
 
     private async Task StartSessionAsync(NodeIdentity identity)
@@ -164,7 +173,7 @@ public sealed class NodeHost : IAsyncDisposable
         }
         catch (SessionException problem)
         {
-            Logger.Log(problem.Message == Problem ? LogLevel.Debug : LogLevel.Error, "This node does not run: {Problem}", problem.Message);
+            Logger.Log(problem.Message == Problem ? LogLevel.Debug : LogLevel.Error, "This node cannot start: {Problem}", problem.Message);
             (_identity, Standing, Problem) = (identity, NodeStanding.Stopped, problem.Message);
             GivingWay.After(problem, this, parts);
             return;
@@ -181,7 +190,7 @@ public sealed class NodeHost : IAsyncDisposable
         Started?.Invoke(session);
     }
 
-    /// <summary>Stops being a member for now; what is on disk stays. Called within a step.</summary>
+    /// <summary>Stops the session and keeps the data on disk. Must be called within a membership step.</summary>
     public async Task StopSessionAsync()
     {
         if (_session is { } session)
@@ -191,13 +200,13 @@ public sealed class NodeHost : IAsyncDisposable
         }
     }
 
-    /// <summary>Something failed after which nothing here can be relied on: the process ends.</summary>
+    /// <summary>Reports an unrecoverable failure, which makes the process exit.</summary>
     public void Fail(Exception failure) => _fatal.TrySetResult(failure);
 
-    /// <summary>Gives up coming back, if that is under way: what it would write must not fall into a membership that begins after it.</summary>
+    /// <summary>Cancels a rejoin in progress, so that it cannot write into a membership that starts later.</summary>
     public Task EndRejoiningAsync() => _rejoining.EndAsync();
 
-    /// <summary>Why a node in no cluster still is in none, or one that comes back is not back yet.</summary>
+    /// <summary>Records why the node has not joined or rejoined a cluster yet.</summary>
     public void Explain(string problem)
     {
         if (Standing is NodeStanding.New or NodeStanding.Joining)
@@ -206,10 +215,10 @@ public sealed class NodeHost : IAsyncDisposable
         }
     }
 
-    /// <summary>The node is in no cluster any more. Called within a step.</summary>
+    /// <summary>Marks the node as not being in any cluster. Must be called within a membership step.</summary>
     public void BecomeNew() => (_identity, Standing, Problem) = (null, NodeStanding.New, "");
 
-    /// <summary>Peers say that this node's time as this member is over.</summary>
+    /// <summary>Stops the session because this node can no longer continue as this member.</summary>
     public async Task RetireAsync(ClusterSession session, string problem)
     {
         using var turn = await _turns.TakeAsync().ConfigureAwait(false);
@@ -221,7 +230,7 @@ public sealed class NodeHost : IAsyncDisposable
         }
     }
 
-    /// <summary>Runs something that goes on as long as a session; when it fails before that ends, the process does.</summary>
+    /// <summary>Awaits a background task of a session. If the task fails before the session ends, the process exits.</summary>
     internal async Task SuperviseAsync(ClusterSession session, Task duty)
     {
         try
@@ -232,7 +241,7 @@ public sealed class NodeHost : IAsyncDisposable
         {
             if (session.Ended.IsCompleted)
             {
-                Logger.LogDebug(failure, "A duty ended with its session");
+                Logger.LogDebug(failure, "A background task ended together with its session");
             }
             else
             {
@@ -254,7 +263,10 @@ public sealed class NodeHost : IAsyncDisposable
         _stop.Dispose();
     }
 
-    /// <summary>The cluster was recovered or restored: what an observer has may not be part of it any more, so it is put aside and had anew.</summary>
+    /// <summary>
+    /// Handles a recovery or restore of the cluster. The observer's state may contain changes that were discarded, so it is moved
+    /// aside and downloaded again.
+    /// </summary>
     internal async Task BeginAnewAsync(ObserverSession session, Epoch epoch)
     {
         try
@@ -265,7 +277,7 @@ public sealed class NodeHost : IAsyncDisposable
                 return;
             }
 
-            Logger.LogWarning("The cluster is in epoch {Epoch}; the state of epoch {Old} is put aside and had anew", epoch.Value, session.Epoch.Value);
+            Logger.LogWarning("The cluster is in epoch {Epoch}; moving the state of epoch {Old} aside and downloading it again", epoch.Value, session.Epoch.Value);
             Standing = NodeStanding.Joining;
             await StopSessionAsync().ConfigureAwait(false);
             Leftovers.MoveAside(Folder, "before-epoch", Clock.GetUtcNow());
@@ -299,7 +311,7 @@ public sealed class NodeHost : IAsyncDisposable
 
     private bool HasState => DurableLog.Exists(new LibcDisk(Folder.LogPath)) || File.Exists(Folder.ObserverPath);
 
-    /// <summary>Called within a step: only the first session has use for it.</summary>
+    /// <summary>Only the first session can use the preloaded state. Must be called within a membership step.</summary>
     private async Task DropAheadAsync()
     {
         if (_ahead is { } ahead)
@@ -318,7 +330,7 @@ public sealed class NodeHost : IAsyncDisposable
         }
         else
         {
-            ComeBack("Log or state is gone, the certificate is there: coming back.");
+            ComeBack("The log or state is missing, but the certificate exists. Rejoining the cluster.");
         }
     }
 
@@ -329,14 +341,20 @@ public sealed class NodeHost : IAsyncDisposable
         _rejoining.Begin(stop => RejoinAsync(diskMs, stop));
     }
 
-    /// <summary>Whether a step ended in between: it stopped what ran, gave or took an identity, or gave up a rejoin.</summary>
+    /// <summary>
+    /// Returns true if a failed step left the node in between: it stopped the session, added or removed the identity, or
+    /// cancelled a rejoin.
+    /// </summary>
     private bool IsHalfWay(bool ran, bool belonged) =>
         _session is null && (ran || belonged != IdentityFolder.Exists || (Standing == NodeStanding.Joining && !_rejoining.IsRunning));
 
-    /// <summary>A step failed after it had stopped the session: the node must not stand there as if it ran. What cannot be taken up again ends the process.</summary>
+    /// <summary>
+    /// Resumes after a step failed with the session stopped, so that the node does not falsely appear to be running. If resuming
+    /// fails too, the process exits.
+    /// </summary>
     private async Task TakeUpAgainAsync(Exception failure)
     {
-        Logger.LogWarning("A step of this node's membership failed: {Reason}", failure.Message);
+        Logger.LogWarning("A change of this node's membership failed: {Reason}", failure.Message);
         try
         {
             if (IdentityFolder.Exists)
@@ -378,7 +396,11 @@ public sealed class NodeHost : IAsyncDisposable
         }
     }
 
-    /// <summary>A command of a newer version leaves the node up, to say so; one that was stopped may have waited for room on its disk (TimeoutException); anything else ends the process.</summary>
+    /// <summary>
+    /// Handles the end of a session. After a command of a newer version or a diverged state, the daemon stays up to report the
+    /// error. A TimeoutException is ignored: a session that was stopped may have been waiting for disk space. Any other failure
+    /// makes the process exit.
+    /// </summary>
     private async Task WatchAsync(ClusterSession session)
     {
         var failed = session.Store.Failed;

@@ -1,16 +1,16 @@
 namespace Pryvd.Membership;
 
-/// <summary>What a daemon is, as status says it.</summary>
+/// <summary>The membership phase of a daemon, as shown by the status command.</summary>
 public enum NodeStanding
 {
-    /// <summary>In no cluster.</summary>
+    /// <summary>The node is not in a cluster.</summary>
     New,
 
-    /// <summary>Coming back after its log was lost.</summary>
+    /// <summary>The node is starting, or is rejoining after losing its log.</summary>
     Joining,
 
     Running,
 
-    /// <summary>In a cluster, but it does not go on; the problem says why.</summary>
+    /// <summary>The node is in a cluster but has stopped because of an error.</summary>
     Stopped,
 }

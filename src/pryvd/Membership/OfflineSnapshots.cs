@@ -12,13 +12,13 @@ using Pryvd.Store;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Snapshots without a daemon. A restore is made in a folder within the one that is wanted, which may be a mount point, and
-/// moved up at the end, the identity last, so that there is all of it or nothing.
+/// Inspects and restores snapshots without a daemon. A restore is staged in a subfolder of the target, which may be a mount
+/// point, and moved up at the end. The identity is written last, so the restore is all or nothing.
 /// </summary>
 [SupportedOSPlatform("linux")]
 public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
 {
-    /// <summary>What a new ext4 disk holds.</summary>
+    /// <summary>A new ext4 file system contains this folder.</summary>
     private const string LostAndFound = "lost+found";
 
     public Task<SnapshotFacts> Inspect(string file, CancellationToken stop) => Task.FromResult(Guard(() =>
@@ -37,7 +37,7 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
         var folder = DataFolder.Of(request.DataDir, request.IdentityDir);
         RequireEmpty(folder);
 
-        // What is no snapshot is refused before gigabytes of it are copied.
+        // Reject a file that is not a snapshot before copying gigabytes of it.
         StateStore.InspectSnapshot(request.File);
         DurableFile.CreateFolder(request.DataDir);
         using var scratch = new Scratch(request.DataDir);
@@ -46,7 +46,7 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
         {
             scratch.MoveUp();
 
-            // Last: without it the node is in no cluster, whatever a crash leaves of the rest.
+            // The identity is written last. Without it the node is in no cluster, whatever else a crash leaves behind.
             identity.Write(folder);
             scratch.Keep();
         }
@@ -60,10 +60,10 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
         var view = Open(target, request.File, out var store);
         using (store)
         {
-            var cluster = view.State.Cluster ?? throw new OfflineSnapshotException($"{request.File} holds no cluster yet; there is nothing to restore.");
+            var cluster = view.State.Cluster ?? throw new OfflineSnapshotException($"{request.File} contains no cluster; there is nothing to restore.");
             var node = FindNode(view.State, request.Node ?? Environment.MachineName);
             var address = request.Address is { } given
-                ? (HostAndPort.Parse(given, DaemonOptions.DefaultPeerPort) ?? throw new OfflineSnapshotException($"'{given}' is no address; it is HOST:PORT.")).ToString()
+                ? (HostAndPort.Parse(given, DaemonOptions.DefaultPeerPort) ?? throw new OfflineSnapshotException($"'{given}' is not a valid address; expected HOST:PORT.")).ToString()
                 : node.Address;
             var identity = RestoredIdentity.Open(request.RecoveryKey, cluster, node, clock);
             var epoch = MakeLog(folder, store, cluster, node, address);
@@ -72,7 +72,9 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
         }
     }
 
-    /// <summary>The log begins at the snapshot and goes on, in the next epoch, with this node alone.</summary>
+    /// <summary>
+    /// Creates a log that starts at the snapshot and continues in the next epoch with this node as the only member.
+    /// </summary>
     private static Epoch MakeLog(DataFolder folder, StateStore store, ClusterInfo cluster, Node node, string address)
     {
         var position = store.Position;
@@ -87,7 +89,7 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
     }
 
     private static Node FindNode(ClusterState state, string name) => state.Nodes.FindLiving(name) ?? throw new OfflineSnapshotException(
-        $"The snapshot knows no node {name}. Say with --name as which of its nodes this machine goes on: {string.Join(", ", state.Nodes.Living.Select(n => n.Name))}.");
+        $"The snapshot has no node {name}. Use --name to choose the node that this machine becomes: {string.Join(", ", state.Nodes.Living.Select(n => n.Name))}.");
 
     private static ReadView Open(string folder, string file, out StateStore store)
     {
@@ -102,12 +104,12 @@ public sealed class OfflineSnapshots(TimeProvider clock) : IOfflineSnapshots
     {
         if (Directory.Exists(folder.Path) && Directory.EnumerateFileSystemEntries(folder.Path).Any(e => Path.GetFileName(e) != LostAndFound))
         {
-            throw new OfflineSnapshotException($"{folder.Path} is not empty. A snapshot is restored into an empty folder only; move what is there away.");
+            throw new OfflineSnapshotException($"{folder.Path} is not empty. A snapshot can only be restored into an empty folder; move the contents elsewhere.");
         }
 
         if (new IdentityFolder(folder.IdentityPath).Exists)
         {
-            throw new OfflineSnapshotException($"{folder.IdentityPath} holds the identity of a node in a cluster. A snapshot is restored without one; move it away.");
+            throw new OfflineSnapshotException($"{folder.IdentityPath} already contains a node identity. Move it elsewhere before restoring a snapshot.");
         }
     }
 

@@ -8,8 +8,8 @@ using Pryvd.Sessions;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// A node that hears no leader asks the peers of its configuration file who they are: when all addresses of a cluster change at once, the names there are the
-/// way back.
+/// While no leader is in contact, asks the peers in the configuration file for their node ids. If all addresses of a cluster
+/// change at once, these host names let the nodes find each other again.
 /// </summary>
 internal sealed class PeerSeeking(NodeHost host, ClusterSession session)
 {

@@ -16,18 +16,20 @@ using Member = Pryv.Consensus.Membership.Member;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Forced recovery: the quorum is lost for good, and this node goes on alone from what it has, in a new epoch that
-/// shuts out the old members. Entries that only they had are lost; entries of its log that were never committed become so.
+/// Forced recovery after the quorum is permanently lost. This node continues alone with its own log, in a new epoch that excludes
+/// the old members. Entries that only they had are lost, and uncommitted entries in this node's log become committed.
 /// </summary>
 internal static class RecoverFlow
 {
-    /// <summary>A leader heard of more recently than this may well be there.</summary>
+    /// <summary>A leader that was in contact more recently than this may still be alive.</summary>
     private static readonly TimeSpan LeastSilence = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan HelloPatience = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Whether no leader has been heard of for a while; one that has just been lost is given the time to fall silent.</summary>
+    /// <summary>
+    /// Returns true if no leader has been in contact for a while. Waits briefly, in case the leader was lost only just now.
+    /// </summary>
     public static async Task<bool> IsLeaderlessAsync(MemberSession session, CancellationToken cancel)
     {
         var giveUp = Deadline.In(Patience);
@@ -44,7 +46,8 @@ internal static class RecoverFlow
         return true;
     }
 
-    /// <exception cref="RpcException">A peer that answers knows a leader or a later epoch, or that this node was removed: a recovery here would make a second cluster.</exception>
+    /// <summary>Checks with the other members that a recovery would not create a second cluster.</summary>
+    /// <exception cref="RpcException">A peer knows a leader or a later epoch, or says that this node was removed.</exception>
     public static async Task RequireAloneAsync(MemberSession session, CancellationToken cancel)
     {
         var others = session.Configuration.All.Where(m => m.Node != session.NodeId);
@@ -53,18 +56,18 @@ internal static class RecoverFlow
         {
             if (answer.Epoch > session.LogIdentity.Epoch.Value)
             {
-                throw Errors.Conflict($"Node {answer.Node} is in epoch {answer.Epoch} already: the cluster was recovered there. Let this node rejoin: {session.Parts.HowToRejoin}");
+                throw Errors.Conflict($"Node {answer.Node} is already in epoch {answer.Epoch}: the cluster was recovered there. Let this node rejoin: {session.Parts.HowToRejoin}");
             }
 
             if (answer.LeaderAddress.Length > 0)
             {
-                throw Errors.Conflict($"Node {answer.Node} knows a leader at {answer.LeaderAddress}: the cluster has its quorum. Mend the network between it and this node instead.");
+                throw Errors.Conflict($"Node {answer.Node} knows a leader at {answer.LeaderAddress}, so the cluster has a quorum. Fix the network between the leader and this node instead.");
             }
         }
     }
 
-    /// <summary>Who answers there; null when nobody does.</summary>
-    /// <exception cref="RpcException">A peer says that this node is none of the cluster any more.</exception>
+    /// <summary>Returns the member's reply, or null if it is unreachable.</summary>
+    /// <exception cref="RpcException">The peer says that this node is no longer in the cluster.</exception>
     private static async Task<HelloReply?> AskAsync(MemberSession session, Member member, CancellationToken cancel)
     {
         try
@@ -75,7 +78,7 @@ internal static class RecoverFlow
         }
         catch (RpcException refusal) when (refusal.StatusCode == StatusCode.PermissionDenied)
         {
-            throw Errors.Conflict($"The cluster goes on without this node, and a recovery here would make a second one. The node at {member.Address} says: {refusal.Status.Detail}");
+            throw Errors.Conflict($"The cluster is running without this node, and a recovery here would create a second cluster. The node at {member.Address} says: {refusal.Status.Detail}");
         }
         catch (RpcException)
         {
@@ -84,10 +87,10 @@ internal static class RecoverFlow
     }
 
     /// <summary>
-    /// A cluster without its authority's key could admit nobody and would stay alone for ever: a node that was not to vote has
-    /// no keys, and takes them from the recovery key. Nothing is kept unless <paramref name="keep"/>.
+    /// Ensures that this node has the cluster's keys, without which it could never admit other nodes. A non-voter has no keys and
+    /// decrypts them with the recovery key. They are stored only if <paramref name="keep"/> is true.
     /// </summary>
-    /// <exception cref="RpcException">The node has no keys, and none or a wrong recovery key was given.</exception>
+    /// <exception cref="RpcException">The node has no keys, and the recovery key is missing or wrong.</exception>
     public static void RequireKeys(NodeHost host, MemberSession session, string recoveryText, bool keep)
     {
         if (host.IdentityFolder.Custody.Exists)
@@ -96,11 +99,11 @@ internal static class RecoverFlow
         }
 
         var cluster = session.Store.Read().State.Cluster
-            ?? throw Errors.Conflict($"This node has no state yet and nothing to go on with. Recover on another survivor, or with 'pryvd snapshot restore'.");
+            ?? throw Errors.Conflict($"This node has no state to recover from. Recover on another surviving node, or use 'pryvd snapshot restore'.");
         if (recoveryText.Length == 0)
         {
             throw Errors.Conflict(
-                "This node does not hold the cluster's keys, because it does not vote: alone it could admit nobody. Recover on a survivor that votes, or give the recovery key that init wrote with --recovery-key FILE.");
+                "This node is not a voter and does not have the cluster's keys, so it could not admit other nodes. Recover on a surviving voter, or pass the recovery key that init wrote with --recovery-key FILE.");
         }
 
         try
@@ -114,11 +117,11 @@ internal static class RecoverFlow
         }
         catch (Exception failure) when (failure is IdentityException or SealException)
         {
-            throw Errors.Invalid($"The recovery key does not open this cluster's keys: {failure.Message}");
+            throw Errors.Invalid($"The recovery key cannot decrypt this cluster's keys: {failure.Message}");
         }
     }
 
-    /// <summary>What it would come to.</summary>
+    /// <summary>Describes what a recovery would do, without changing anything.</summary>
     public static RecoverReply Plan(MemberSession session)
     {
         var status = session.Runner.Status;
@@ -129,9 +132,9 @@ internal static class RecoverFlow
             LastIndex = status.Last.Index.Value,
             LastTerm = status.Last.Term.Value,
             CommitIndex = status.Commit.Value,
-            Message = $"This node would go on alone with its log up to an entry of term {status.Last.Term} at index {status.Last.Index}. "
+            Message = $"This node would continue alone with its log, whose last entry has term {status.Last.Term} and index {status.Last.Index}. "
                 + $"It knows of commits up to {status.Commit}; {status.Last.Index - status.Commit} later entries would become committed, and any that only the other members hold would be lost. "
-                + "Recover on the survivor whose last entry has the highest term, among those the one with the highest index, and only when a majority of the voters is gone for good.",
+                + "Recover only if a majority of the voters is permanently lost. Use the surviving node whose last entry has the highest term, and among those the highest index.",
         };
         reply.LostMembers.AddRange(lost.Select(m => session.NameOf(m.Id)));
         return reply;
@@ -148,7 +151,7 @@ internal static class RecoverFlow
             log.Rebase(identity, hardState, ConfigurationCodec.Encode(new Configuration([self], [])));
         }
 
-        host.Logger.LogWarning("Forced recovery: epoch {Epoch} begins with this node alone", identity.Epoch.Value);
+        host.Logger.LogWarning("Forced recovery: epoch {Epoch} starts with this node as the only member", identity.Epoch.Value);
         await host.StartSessionAsync().ConfigureAwait(false);
     }
 }

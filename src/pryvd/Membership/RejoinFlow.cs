@@ -11,19 +11,25 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Membership;
 
-/// <summary>The certificate is there, the log is gone or too old: the node asks its peers to take it back as a new member, until one does.</summary>
+/// <summary>
+/// Rejoins a node that has its certificate but whose log is missing or outdated. The node asks its peers to readmit it as a new
+/// member until one does.
+/// </summary>
 internal static class RejoinFlow
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>After this people are told what they can do. This node may have been the only one that could lead.</summary>
+    /// <summary>
+    /// After this long without an answer, the operator is told what to do. This node may have been the only one able to lead.
+    /// </summary>
     private static readonly TimeSpan Calm = TimeSpan.FromMinutes(1);
 
+    /// <summary>Returns when the node has been readmitted and its new data is created.</summary>
     /// <param name="host">This node.</param>
-    /// <param name="diskMs">Of an older copy of the disk: the cluster's time as it has it; else 0.</param>
-    /// <param name="stop">Gives up.</param>
-    /// <exception cref="SessionException">Nobody knows this node any more, or it knows nobody.</exception>
+    /// <param name="diskMs">The cluster time recorded on the disk if the disk is an outdated copy, otherwise 0.</param>
+    /// <param name="stop">Cancels the rejoin.</param>
+    /// <exception cref="SessionException">The cluster no longer knows this node, or the node knows no peers.</exception>
     public static async Task RunAsync(NodeHost host, long diskMs, CancellationToken stop)
     {
         var identity = host.Identity!;
@@ -32,7 +38,7 @@ internal static class RejoinFlow
         if (peers.Count == 0)
         {
             throw new SessionException(
-                $"the log in {host.Folder.LogPath} is gone and no peers are known that could give it back. Restore a snapshot with 'pryvd snapshot restore', or join with a new token.");
+                $"the log in {host.Folder.LogPath} is missing, and no peers are known to fetch it from. Restore a snapshot with 'pryvd snapshot restore', or join with a new token.");
         }
 
         using var channels = new PeerChannels(
@@ -47,16 +53,17 @@ internal static class RejoinFlow
         Leftovers.MoveAside(host.Folder, "before-rejoin", host.Clock.GetUtcNow());
         if (reply.Member.Length == 0)
         {
-            // An observer has no new member by which its starts are counted anew. With a lower number than the cluster was told it would be taken for an older disk again.
+            // An observer gets no new member id that would reset its start count. With a lower count than the cluster has
+            // recorded, its disk would be considered outdated again.
             StartCount.Write(host.Folder, reply.Starts, reply.Hours);
         }
 
         book.Remember(reply.Peers);
         await CreateAsync(host, reply, stop).ConfigureAwait(false);
-        host.Logger.LogInformation("The cluster takes this node back as {Member}", reply.Member.Length > 0 ? $"member {reply.Member}" : "an observer");
+        host.Logger.LogInformation("The cluster has readmitted this node as {Member}", reply.Member.Length > 0 ? $"member {reply.Member}" : "an observer");
     }
 
-    /// <summary>The cluster has taken the node back by now, so a full disk is waited for.</summary>
+    /// <summary>Waits and retries if the disk is full, because the cluster has already readmitted the node.</summary>
     private static async Task CreateAsync(NodeHost host, RejoinReply reply, CancellationToken stop)
     {
         while (true)
@@ -68,7 +75,7 @@ internal static class RejoinFlow
             }
             catch (DiskException failure) when (failure is NoRoomException or { IsFull: true })
             {
-                host.Logger.LogWarning("This node comes back as soon as its disk has room: {Reason}", failure.Message);
+                host.Logger.LogWarning("This node will rejoin as soon as its disk has free space: {Reason}", failure.Message);
             }
 
             await Task.Delay(Pause, stop).ConfigureAwait(false);
@@ -84,7 +91,7 @@ internal static class RejoinFlow
             if (!isTold && host.Clock.GetElapsedTime(since) >= Calm)
             {
                 isTold = true;
-                host.Explain($"{host.Problem} No leader has answered for a minute, and only a leader takes this node back. Start the other nodes that are off. If none is, or most voters are lost for good, run 'pryvd raft recover' on the other one that knows most: the cluster goes on with what that has, and this node comes back by itself.");
+                host.Explain($"{host.Problem} No leader has answered for a minute, and only a leader can readmit this node. Start any other nodes that are down. If none are down, or most voters are permanently lost, run 'pryvd raft recover' on the most up-to-date other node. The cluster continues with that node's data, and this node rejoins automatically.");
                 host.Logger.LogWarning("{Problem}", host.Problem);
             }
 
@@ -99,11 +106,11 @@ internal static class RejoinFlow
                 }
                 catch (RpcException refusal) when (refusal.StatusCode is StatusCode.PermissionDenied or StatusCode.NotFound)
                 {
-                    throw new SessionException($"the cluster does not take this node back: {refusal.Status.Detail}");
+                    throw new SessionException($"the cluster refused to readmit this node: {refusal.Status.Detail}");
                 }
                 catch (RpcException failure)
                 {
-                    host.Logger.LogWarning("{Peer} did not take this node back yet: {Reason}", peer.Address, LostCall.Reason(failure));
+                    host.Logger.LogWarning("{Peer} has not readmitted this node yet: {Reason}", peer.Address, LostCall.Reason(failure));
                 }
             }
 

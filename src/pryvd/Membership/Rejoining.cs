@@ -1,6 +1,8 @@
 namespace Pryvd.Membership;
 
-/// <summary>Coming back after the log was lost: goes on in the background, at most once at a time, and can be given up.</summary>
+/// <summary>
+/// The cancellable background task that rejoins the cluster after the log was lost. At most one runs at a time.
+/// </summary>
 internal sealed class Rejoining
 {
     private CancellationTokenSource _stop = new();
@@ -8,7 +10,8 @@ internal sealed class Rejoining
 
     public bool IsRunning => !_running.IsCompleted;
 
-    /// <param name="rejoin">Returns when the node is back, or when it was given up.</param>
+    /// <summary>Starts the task.</summary>
+    /// <param name="rejoin">Completes when the node has rejoined or the task is cancelled.</param>
     public void Begin(Func<CancellationToken, Task> rejoin)
     {
         _stop = new CancellationTokenSource();
@@ -16,7 +19,7 @@ internal sealed class Rejoining
         _running = Task.Run(() => rejoin(stop), CancellationToken.None);
     }
 
-    /// <summary>Returns when nothing goes on any more.</summary>
+    /// <summary>Cancels the task and waits for it to finish.</summary>
     public async Task EndAsync()
     {
         await _stop.CancelAsync().ConfigureAwait(false);

@@ -8,7 +8,7 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Membership;
 
-/// <summary>Keeps this node's certificate young. The leader signs.</summary>
+/// <summary>Renews this node's certificate before it expires. The leader signs the new certificate.</summary>
 internal sealed class Renewal(NodeHost host, ClusterSession session, LeaderCalls leader)
 {
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(30);
@@ -16,7 +16,7 @@ internal sealed class Renewal(NodeHost host, ClusterSession session, LeaderCalls
 
     public PeriodicTask Periodic => new("certificate renewal", Pace, _ => RenewIfDueAsync());
 
-    /// <summary>Does nothing while the certificate is young; tries again the next time when it fails.</summary>
+    /// <summary>Does nothing until renewal is due. A failed renewal is retried on the next call.</summary>
     internal async Task RenewIfDueAsync()
     {
         var now = session.Time.Now;

@@ -4,7 +4,10 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Membership;
 
-/// <summary>The identity of a node that goes on from a snapshot: a new certificate from the authority that the recovery key opens.</summary>
+/// <summary>
+/// The identity of a node restored from a snapshot: a new certificate, issued by the authority whose key the recovery key
+/// decrypts.
+/// </summary>
 internal sealed class RestoredIdentity : IDisposable
 {
     private readonly CustodyKeys _custody;
@@ -15,8 +18,9 @@ internal sealed class RestoredIdentity : IDisposable
     private RestoredIdentity(CustodyKeys custody, ClusterInfo cluster, Node node, TimeProvider clock) =>
         (_custody, _cluster, _node, _clock) = (custody, cluster, node, clock);
 
-    /// <exception cref="IdentityException">The text is no recovery key.</exception>
-    /// <exception cref="SealException">It is that of another cluster.</exception>
+    /// <summary>Decrypts the cluster's keys with the recovery key.</summary>
+    /// <exception cref="IdentityException">The text is not a recovery key.</exception>
+    /// <exception cref="SealException">The recovery key belongs to another cluster.</exception>
     public static RestoredIdentity Open(string recoveryText, ClusterInfo cluster, Node node, TimeProvider clock)
     {
         using var recovery = RecoveryKey.Read(recoveryText);

@@ -2,7 +2,10 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Membership;
 
-/// <summary>A folder within another for what is being made; it goes, with what was moved up from it, unless that is to be kept.</summary>
+/// <summary>
+/// A temporary subfolder for staging files. Disposing deletes the folder and, unless <see cref="Keep"/> was called, everything
+/// that was moved up from it.
+/// </summary>
 internal sealed class Scratch : IDisposable
 {
     private readonly string _parent;
@@ -17,7 +20,7 @@ internal sealed class Scratch : IDisposable
 
     public string Path { get; }
 
-    /// <summary>All that is in it goes into the folder above it.</summary>
+    /// <summary>Moves all contents into the parent folder.</summary>
     public void MoveUp()
     {
         foreach (var item in Directory.EnumerateFileSystemEntries(Path).ToList())

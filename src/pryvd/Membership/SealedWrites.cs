@@ -6,10 +6,12 @@ using Pryvd.Store;
 
 namespace Pryvd.Membership;
 
-/// <summary>On the leader: writes to variables as they are proposed, in which no secret is in the clear.</summary>
+/// <summary>
+/// Encrypts variable writes on the leader before they are proposed, so that no secret enters the log in plain text.
+/// </summary>
 internal static class SealedWrites
 {
-    /// <summary>The write with its value sealed for its place.</summary>
+    /// <summary>Returns a copy of the write whose value is encrypted and bound to its scope and key.</summary>
     public static VarWrite Seal(NodeHost host, VarWrite plain)
     {
         using var custody = Custody.Require(host);
@@ -19,11 +21,11 @@ internal static class SealedWrites
         return write;
     }
 
-    /// <summary>Seals the write if the variable is a secret already, whatever the request said.</summary>
+    /// <summary>Seals the write if the variable is already a secret, regardless of what the request says.</summary>
     public static VarWrite Keep(NodeHost host, ReadView view, VarWrite write) =>
         write.Sealed.IsEmpty && VarScope.TryParse(write.Scope, out var scope) && view.IsSecret(new VarName(scope, write.Key)) ? Seal(host, write) : write;
 
-    /// <summary>The same for all writes of a command.</summary>
+    /// <summary>Seals every write in the list whose variable is already a secret.</summary>
     public static void Keep(NodeHost host, IList<VarWrite> writes)
     {
         var view = host.RequireStore().Read();

@@ -10,25 +10,26 @@ using Actor = Pryvd.Model.Actor;
 namespace Pryvd.Membership;
 
 /// <summary>
-/// Opens secret variables on this node. A node without custody asks the leader, which seals each value to that node's public key, so that it
-/// crosses the network only sealed.
+/// Decrypts secret variables on this node. A node without the cluster's keys asks the leader, which re-encrypts each value with
+/// that node's public key, so that values cross the network only encrypted.
 /// </summary>
 internal sealed class SecretOpening(NodeHost host, LeaderCalls leader)
 {
     public const string Method = "/pryv.internal.v1.Secrets/Open";
 
-    // A request and its reply stay well within the bound of a message.
+    // Keeps each request and reply well below the message size limit.
     private const int BatchBytes = 2 << 20;
 
-    /// <returns>The values as JSON, in the order asked.</returns>
-    /// <exception cref="Grpc.Core.RpcException">One cannot be opened, or no leader answered.</exception>
+    /// <summary>Returns the decrypted values as JSON, in the order of the request.</summary>
+    /// <exception cref="Grpc.Core.RpcException">A value cannot be decrypted, or no leader answered.</exception>
     public async Task<IReadOnlyList<string>> OpenAsync(IReadOnlyList<ExtraVar> items, Actor caller, DateTime deadline, CancellationToken cancel) =>
         host.IdentityFolder.Custody.Exists ? OpenHere(items) : await OpenByLeaderAsync(host.RequireSession(), items, caller, deadline, cancel).ConfigureAwait(false);
 
-    /// <summary>What a secret on its way to a node is bound to.</summary>
+    /// <summary>Returns the encryption context for a secret that is sent to a node.</summary>
     public static SealContext ForNode(CertifiedName node, VarName name) => SealContext.ForNode(node, "variable " + name);
 
-    /// <exception cref="Grpc.Core.RpcException">It cannot be opened.</exception>
+    /// <summary>Runs a decryption and converts its failure to an RPC error.</summary>
+    /// <exception cref="Grpc.Core.RpcException">The value cannot be decrypted.</exception>
     public static T Guarded<T>(VarName name, Func<T> open)
     {
         try
@@ -37,7 +38,7 @@ internal sealed class SecretOpening(NodeHost host, LeaderCalls leader)
         }
         catch (SealException failure)
         {
-            throw Errors.Conflict($"{name} cannot be opened: {failure.Message}");
+            throw Errors.Conflict($"{name} cannot be decrypted: {failure.Message}");
         }
     }
 

@@ -3,18 +3,19 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Membership;
 
-/// <summary>A copy of this machine that asked lately whether the node runs (M14).</summary>
+/// <summary>Remembers a clone of this machine that recently asked whether the node is running (M14).</summary>
 public sealed class SeenCopy(TimeProvider clock)
 {
     private volatile Sighting? _last;
 
-    /// <summary>Of this daemon: new with each of its starts.</summary>
+    /// <summary>A random id that is new for each start of this daemon.</summary>
     public string OwnRun { get; } = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8));
 
-    /// <summary>Where it is; null when it has not asked for a while.</summary>
+    /// <summary>The clone's address, or null if no clone has asked recently.</summary>
     public string? Address => _last is { } last && clock.GetElapsedTime(last.At) < 4 * StartCheck.Pace ? last.Address : null;
 
-    /// <returns>Whether that is news.</returns>
+    /// <summary>Records a query from a clone.</summary>
+    /// <returns>True if the clone is newly detected or has a new address.</returns>
     public bool Asked(string address)
     {
         var before = Address;

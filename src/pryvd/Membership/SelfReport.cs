@@ -14,7 +14,10 @@ using Node = Pryvd.Model.Node;
 
 namespace Pryvd.Membership;
 
-/// <summary>A node tells the cluster its address, version, datacenter and tags, until the cluster has them. The address may change as long as it runs.</summary>
+/// <summary>
+/// Reports this node's address, version, datacenter and tags until the cluster state matches them. The address may change at any
+/// time while the node runs.
+/// </summary>
 internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCalls leader, Func<IEnumerable<NodeWarning>> machineWarnings, Func<bool> hasCollectedLogs)
 {
     private const string Method = "/pryv.internal.v1.Peer/Report";
@@ -29,13 +32,15 @@ internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCa
 
     private readonly GivingWay _way = new(host, session);
 
-    /// <summary>The leader's side. A node speaks only for itself: its name comes from its certificate.</summary>
+    /// <summary>
+    /// Registers the leader's handler. A node may report only about itself, and its name is taken from its certificate.
+    /// </summary>
     public static void Register(LeaderCalls calls, NodeHost host) => calls.Register<ReportNode, WriteReply>(Method, async (report, actor, _) =>
     {
         var session = host.RequireSession();
         if (session.Store.Read().State.Nodes.Find(new NodeId(report.NodeId))?.Name != actor.Node)
         {
-            throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {actor.Node} reported for node {report.NodeId}; a node speaks only for itself."));
+            throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {actor.Node} sent a report for node {report.NodeId}; a node may only report about itself."));
         }
 
         var envelope = RequestIds.Envelope("", actor, "report");
@@ -74,7 +79,7 @@ internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCa
         await session.LookAtAddressAsync().ConfigureAwait(false);
         if (host.Address != before)
         {
-            host.Logger.LogInformation("This node is reached at {Address} now, no longer at {Before}", host.Address, before);
+            host.Logger.LogInformation("This node's address changed to {Address} (was {Before})", host.Address, before);
         }
     }
 
@@ -104,11 +109,14 @@ internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCa
         }
         catch (RpcException failure)
         {
-            host.Logger.LogDebug("The cluster did not take this node's report yet: {Reason}", failure.Status.Detail);
+            host.Logger.LogDebug("The cluster has not accepted this node's report yet: {Reason}", failure.Status.Detail);
         }
     }
 
-    /// <summary>Searches look also where lines are left from a duty that the node has lost, and people hear which guards wait for a restart.</summary>
+    /// <summary>
+    /// Adds status tags to the configured ones. They let log searches include a former collector that still has lines, and show
+    /// operators which guards await a restart.
+    /// </summary>
     private TagSet TagsOf(Node node)
     {
         var tags = host.Options.ReportedTags;
@@ -129,8 +137,8 @@ internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCa
         && node.ReportedTags.Equals(tags);
 
     /// <summary>
-    /// What is wrong with this node, when that is known to all nodes. Its figures change all the time, and each change is a write of the cluster, so
-    /// they are told anew but now and then.
+    /// Returns the condition to report, once all nodes run a version that supports conditions. Its numbers change constantly and
+    /// each change is a cluster write, so a condition of the same kind is refreshed only occasionally.
     /// </summary>
     private NodeTrouble? TroubleOf(Node node)
     {

@@ -5,11 +5,13 @@ using Pryvd.Sessions.Pulling;
 
 namespace Pryvd.Membership;
 
-/// <summary>Opens the session that the data folder says, and ties what happens in it to the host.</summary>
+/// <summary>Opens a member or observer session, depending on the data folder, and connects its events to the host.</summary>
 internal static class SessionOpening
 {
-    /// <summary>A log makes a member; a log and an observer's mark together are left by a promotion that was interrupted after its last step but one.</summary>
-    /// <exception cref="SessionException">What is there cannot run.</exception>
+    /// <summary>
+    /// A node with a log is a member. If an observer marker exists too, a promotion was interrupted before its last step.
+    /// </summary>
+    /// <exception cref="SessionException">The node cannot run with the existing data.</exception>
     public static async Task<ClusterSession> OpenAsync(NodeHost host, SessionParts parts, CancellationToken stop)
     {
         if (DurableLog.Exists(new LibcDisk(parts.Folder.LogPath)))
@@ -21,7 +23,7 @@ internal static class SessionOpening
             return member;
         }
 
-        var mark = ObserverMark.Read(parts.Folder) ?? throw new SessionException($"{parts.Folder.ObserverPath} is gone.");
+        var mark = ObserverMark.Read(parts.Folder) ?? throw new SessionException($"{parts.Folder.ObserverPath} does not exist.");
         var observer = await ObserverSession.StartAsync(parts, mark, stop).ConfigureAwait(false);
         observer.Outdated += epoch => _ = Task.Run(() => host.BeginAnewAsync(observer, epoch));
         return observer;

@@ -1,6 +1,6 @@
 namespace Pryvd.Membership;
 
-/// <summary>One step at a time; disposing a turn lets the next one begin.</summary>
+/// <summary>An asynchronous mutex. Disposing the acquired handle releases it.</summary>
 internal sealed class Turns
 {
     private readonly SemaphoreSlim _free = new(1);

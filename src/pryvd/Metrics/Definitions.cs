@@ -11,7 +11,10 @@ using static Pryvd.Metrics.Definition;
 
 namespace Pryvd.Metrics;
 
-/// <summary>All figures of the daemon. Each is read from what is in memory anyway, so nothing is measured for them and nothing waits.</summary>
+/// <summary>
+/// All metrics of the daemon. Each is read from data that is already in memory, so collecting them measures nothing and never
+/// blocks.
+/// </summary>
 internal static class Definitions
 {
     private static readonly Lazy<DateTime> Started = new(() =>
@@ -22,30 +25,30 @@ internal static class Definitions
 
     public static readonly IReadOnlyList<Definition> OfNode =
     [
-        Gauge("pryvd_info", "1, with the version of the daemon and the name of its cluster.", ["version", "cluster"], s => [new Sample(1, NodeFacts.Version, s.Session?.Identity.Cluster.ClusterName ?? "")]),
-        Gauge("pryvd_running", "Whether the node takes part in its cluster. 0: it is in none, or has stopped and pryvd status says why.", s => s.Host.Standing == NodeStanding.Running ? 1 : 0),
-        InCluster("pryvd_has_leader", "Whether the node reaches a leader that can write.", s => NodeStatus.HasQuorum(s) ? 1 : 0),
-        InCluster("pryvd_is_leader", "Whether the node leads.", s => s.Leads ? 1 : 0),
-        InCluster("pryvd_state_age_seconds", "Time since the node had everything that was committed. It is behind when this grows.", s => s.Age?.TotalSeconds),
-        InCluster("pryvd_raft_term", "Grows by one or more with each election.", s => s.Term.Value),
-        InCluster("pryvd_raft_commit_index", "Newest entry of the log that the node knows to be committed. Its rate is the writes a second.", s => s.Commit.Value),
-        InCluster("pryvd_raft_applied_index", "Newest entry that is in the node's state.", s => s.Store.Applied.Value),
-        Durations("pryvd_raft_write_seconds", "Time of a write on the leader, from its arrival to its result. All with a quantile are of the last 512, from the hundredth on.", s => s.Leads ? s.Runner.WriteSamples : null),
-        Durations("pryvd_raft_flush_seconds", "Time until entries are on the disk of the node. The leader needs one flush for each batch of writes.", s => s.Runner.FlushSamples),
-        Durations("pryvd_raft_apply_seconds", "Time to change the state by a batch of committed entries.", s => s.Runner.ApplySamples),
-        Durations("pryvd_raft_round_trip_seconds", "Time from a heartbeat of the leader to its answer.", s => s.Leads ? s.Runner.RoundTripSamples : null),
-        Gauge("pryvd_certificate_expiry_timestamp_seconds", "When the node's certificate expires. It is renewed when a third of its time is left.", s => s.Host.Identity is { } identity ? new DateTimeOffset(identity.Certificate.NotAfter).ToUnixTimeSeconds() : null),
+        Gauge("pryvd_info", "Always 1. The labels give the daemon version and the cluster name.", ["version", "cluster"], s => [new Sample(1, NodeFacts.Version, s.Session?.Identity.Cluster.ClusterName ?? "")]),
+        Gauge("pryvd_running", "1 if the node is running in a cluster. 0 if it is in no cluster or has stopped; pryvd status shows why.", s => s.Host.Standing == NodeStanding.Running ? 1 : 0),
+        InCluster("pryvd_has_leader", "Whether the node can reach a leader that accepts writes.", s => NodeStatus.HasQuorum(s) ? 1 : 0),
+        InCluster("pryvd_is_leader", "Whether the node is the leader.", s => s.Leads ? 1 : 0),
+        InCluster("pryvd_state_age_seconds", "Time since the node last had all committed entries. A growing value means that it is lagging.", s => s.Age?.TotalSeconds),
+        InCluster("pryvd_raft_term", "Current Raft term. Increases by one or more with each election.", s => s.Term.Value),
+        InCluster("pryvd_raft_commit_index", "Index of the newest log entry that the node knows to be committed. Its rate is the writes per second.", s => s.Commit.Value),
+        InCluster("pryvd_raft_applied_index", "Index of the newest log entry applied to the node's state.", s => s.Store.Applied.Value),
+        Durations("pryvd_raft_write_seconds", "Write latency on the leader, from arrival to result. The quantiles of all Raft metrics cover the last 512 samples and need at least 100.", s => s.Leads ? s.Runner.WriteSamples : null),
+        Durations("pryvd_raft_flush_seconds", "Time to flush log entries to the node's disk. The leader needs one flush for each batch of writes.", s => s.Runner.FlushSamples),
+        Durations("pryvd_raft_apply_seconds", "Time to apply a batch of committed entries to the state.", s => s.Runner.ApplySamples),
+        Durations("pryvd_raft_round_trip_seconds", "Round-trip time of the leader's heartbeats.", s => s.Leads ? s.Runner.RoundTripSamples : null),
+        Gauge("pryvd_certificate_expiry_timestamp_seconds", "When the node's certificate expires. It is renewed when a third of its lifetime remains.", s => s.Host.Identity is { } identity ? new DateTimeOffset(identity.Certificate.NotAfter).ToUnixTimeSeconds() : null),
         Gauge("pryvd_disk_free_bytes", "Free space on the disk of the data folder.", s => new DriveInfo(s.Host.Folder.Path).AvailableFreeSpace),
-        Gauge("pryvd_disk_size_bytes", "Size of that disk.", s => new DriveInfo(s.Host.Folder.Path).TotalSize),
-        Gauge("pryvd_trouble", "1 for what keeps the node from working as it should, 0 for the rest: disk_filling, disk_full or disk_slow. pryvd status says it in words.", ["trouble"], s => Enum.GetValues<TroubleKind>().Skip(1).Select(kind => new Sample(s.Host.Trouble?.Kind == kind ? 1 : 0, kind.Word()))),
+        Gauge("pryvd_disk_size_bytes", "Size of the disk of the data folder.", s => new DriveInfo(s.Host.Folder.Path).TotalSize),
+        Gauge("pryvd_trouble", "1 for the condition that impairs the node, 0 for the others: disk_filling, disk_full or disk_slow. pryvd status shows details.", ["trouble"], s => Enum.GetValues<TroubleKind>().Skip(1).Select(kind => new Sample(s.Host.Trouble?.Kind == kind ? 1 : 0, kind.Word()))),
         Counter("pryvd_instance_starts_total", "Starts of instances on the node, restarts included.", ["component"], s => s.Counts.Read().Select(count => new Sample(count.Starts, count.Component))),
         Counter("pryvd_checks_total", "Checks of instances on the node, by their result: passed or failed.", ["component", "result"], s => s.Counts.Read().SelectMany(count => new Sample[] { new(count.Passed, count.Component, "passed"), new(count.Failed, count.Component, "failed") })),
-        Gauge("pryvd_standby_timestamp_seconds", "Of which moment the standbys are that the node keeps, by their instance. 0 while there is no whole copy.", ["instance"], s => s.Host.Workloads.ReadStandbys().Select(kept => new Sample(kept.Value.MomentMs / 1_000, $"{kept.Key}"))),
-        Counter("pryvd_traffic_requests_total", "Requests that proxies on the node passed on, by route and by the instance that answered: done, or failed with a status from 500 on.", ["host", "instance", "result"], s => Traffic(s).SelectMany(of => new Sample[] { new(of.Requests - of.Errors, of.Host, of.Instance, "done"), new(of.Errors, of.Host, of.Instance, "failed") })),
-        Counter("pryvd_traffic_bytes_total", "Bytes that they sent to clients.", ["host", "instance"], s => Traffic(s).Select(of => new Sample(of.Bytes, of.Host, of.Instance))),
-        Gauge("pryvd_traffic_seconds", "Time within which this share of the last minute's requests was answered: half, 95 % and 99 %.", ["host", "instance", "quantile"], Times),
-        Counter("pryvd_statsd_lines_total", "Lines that instances sent in StatsD: taken or refused.", ["result"], s => [new(s.Statsd.Lines.Taken, "taken"), new(s.Statsd.Lines.Refused, "refused")]),
-        Counter("process_cpu_seconds_total", "Processor time of the daemon, without its instances.", [], _ => [new Sample(Environment.CpuUsage.TotalTime.TotalSeconds)]),
+        Gauge("pryvd_standby_timestamp_seconds", "Snapshot time of each standby on the node, by instance. 0 until there is a complete copy.", ["instance"], s => s.Host.Workloads.ReadStandbys().Select(kept => new Sample(kept.Value.MomentMs / 1_000, $"{kept.Key}"))),
+        Counter("pryvd_traffic_requests_total", "Requests forwarded by proxies on the node, by route, answering instance and result: done, or failed (status 500 or higher).", ["host", "instance", "result"], s => Traffic(s).SelectMany(of => new Sample[] { new(of.Requests - of.Errors, of.Host, of.Instance, "done"), new(of.Errors, of.Host, of.Instance, "failed") })),
+        Counter("pryvd_traffic_bytes_total", "Bytes that proxies on the node sent to clients.", ["host", "instance"], s => Traffic(s).Select(of => new Sample(of.Bytes, of.Host, of.Instance))),
+        Gauge("pryvd_traffic_seconds", "Request latency over the last minute: 50th, 95th and 99th percentile.", ["host", "instance", "quantile"], Times),
+        Counter("pryvd_statsd_lines_total", "StatsD lines received from instances, by result: taken or refused.", ["result"], s => [new(s.Statsd.Lines.Taken, "taken"), new(s.Statsd.Lines.Refused, "refused")]),
+        Counter("process_cpu_seconds_total", "CPU time of the daemon, excluding its instances.", [], _ => [new Sample(Environment.CpuUsage.TotalTime.TotalSeconds)]),
         Gauge("process_resident_memory_bytes", "Memory of the daemon.", _ => Environment.WorkingSet),
         Gauge("process_start_time_seconds", "When the daemon was started.", _ => new DateTimeOffset(Started.Value).ToUnixTimeSeconds()),
     ];
@@ -55,14 +58,14 @@ internal static class Definitions
         Gauge("pryvd_nodes", "Nodes by state.", ["state"], s => Zeros<NodeState>(state => state != NodeState.Decommissioned, state => state.Word(), s.State.Nodes.Living.Select(node => node.State))),
         Gauge("pryvd_instances", "Instances by state, as in docs/components.md.", ["component", "state"], Instances),
         Gauge("pryvd_updates", "Components that are updating, restarting, waiting, paused, halted, rolling_back or rolled_back.", ["state"], Updates),
-        Gauge("pryvd_runs_failed", "Instances whose last run at a set time failed.", ["component"], s => Scheduled(s).Select(of => new Sample(of.Instances.Count(held => held.Runs is [.., { Failure.Length: > 0 }]), of.Component))),
-        Gauge("pryvd_run_timestamp_seconds", "When a run at a set time ended last, by its result: done or failed.", ["component", "result"], s => Runs(s).GroupBy(run => (run.Component, Result: run.Run.Failure.Length > 0 ? "failed" : "done")).Select(runs => new Sample(runs.Max(run => run.Run.EndMs) / 1_000, runs.Key.Component, runs.Key.Result))),
+        Gauge("pryvd_runs_failed", "Instances whose last scheduled run failed.", ["component"], s => Scheduled(s).Select(of => new Sample(of.Instances.Count(held => held.Runs is [.., { Failure.Length: > 0 }]), of.Component))),
+        Gauge("pryvd_run_timestamp_seconds", "When a scheduled run last finished, by result: done or failed.", ["component", "result"], s => Runs(s).GroupBy(run => (run.Component, Result: run.Run.Failure.Length > 0 ? "failed" : "done")).Select(runs => new Sample(runs.Max(run => run.Run.EndMs) / 1_000, runs.Key.Component, runs.Key.Result))),
         Gauge("pryvd_run_seconds", "How long the last run took.", ["component"], s => Runs(s).GroupBy(run => run.Component).Select(runs => runs.MaxBy(run => run.Run.EndMs)).Select(last => new Sample((last.Run.EndMs - last.Run.StartMs) / 1_000d, last.Component))),
-        Gauge("pryvd_notices", "What needs a look, by kind: all that pryvd status names and that does not end by itself.", ["kind"], s => Zeros<NoticeKind>(_ => true, kind => kind.Word(), NodeStatus.Notices(s.Host).Where(notice => !notice.IsPassing).Select(notice => notice.Kind))),
-        Gauge("pryvd_jobs", "Jobs that have not ended. Those that are waiting or halted need a person.", ["state"], s => Zeros<JobState>(state => state < JobState.Done, state => state.Word(), s.State.Jobs.Values.Select(job => job.State))),
+        Gauge("pryvd_notices", "Alerts by kind: everything that pryvd status reports and that does not resolve automatically.", ["kind"], s => Zeros<NoticeKind>(_ => true, kind => kind.Word(), NodeStatus.Notices(s.Host).Where(notice => !notice.IsPassing).Select(notice => notice.Kind))),
+        Gauge("pryvd_jobs", "Unfinished jobs by state. Waiting or halted jobs need an operator.", ["state"], s => Zeros<JobState>(state => state < JobState.Done, state => state.Word(), s.State.Jobs.Values.Select(job => job.State))),
     ];
 
-    /// <summary>Two proxies of a node may pass on to the same instance.</summary>
+    /// <summary>Sums by route and instance, because two proxies on a node may forward to the same instance.</summary>
     private static IEnumerable<(string Host, string Instance, long Requests, long Errors, long Bytes)> Traffic(Source source) => source.Host.Workloads.ReadTraffic()
         .GroupBy(item => (item.Host, item.Instance)).Select(group => (group.Key.Host, group.Key.Instance, group.Sum(item => item.Requests), group.Sum(item => item.Errors), group.Sum(item => item.Bytes)));
 
@@ -91,7 +94,10 @@ internal static class Definitions
         return Enum.GetValues<UpdateStanding>().Skip(1).Select(standing => new Sample(stories.GetValueOrDefault(standing), standing.Word()));
     }
 
-    /// <summary>A value for each state, also for those that nothing is in: an alert on a missing series would never fire.</summary>
+    /// <summary>
+    /// Returns a sample for every state, including those with a count of zero, because an alert on a missing series would never
+    /// fire.
+    /// </summary>
     private static IEnumerable<Sample> Zeros<T>(Func<T, bool> counts, Func<T, string> word, IEnumerable<T> items)
         where T : struct, Enum
     {
@@ -100,7 +106,7 @@ internal static class Definitions
     }
 }
 
-/// <summary>A figure of the daemon before it is read: docs/metrics.md is made from these.</summary>
+/// <summary>Describes a metric of the daemon and how to read it. docs/metrics.md is generated from these definitions.</summary>
 internal sealed record Definition(string Name, FigureKind Kind, string Help, IReadOnlyList<string> Labels, Func<Source, IEnumerable<Sample>> Read)
 {
     private static readonly (double Share, string Word)[] Quantiles = [(0.5, "0.5"), (0.99, "0.99")];
@@ -111,11 +117,13 @@ internal sealed record Definition(string Name, FigureKind Kind, string Help, IRe
 
     public static Definition Counter(string name, string help, string[] labels, Func<Source, IEnumerable<Sample>> read) => new(name, FigureKind.Counter, help, labels, read);
 
-    /// <summary>A figure that exists while the node is in a cluster.</summary>
+    /// <summary>Defines a metric that exists only while the node is in a cluster.</summary>
     public static Definition InCluster(string name, string help, Func<ClusterSession, double?> read) =>
         Gauge(name, help, source => source.Session is { } session ? read(session) : null);
 
-    /// <summary>Durations that members measure, in seconds; none while there are too few.</summary>
+    /// <summary>
+    /// Defines quantiles of a duration that members measure, in seconds. The metric is absent while there are too few samples.
+    /// </summary>
     public static Definition Durations(string name, string help, Func<MemberSession, Samples?> read) => Gauge(name, help, ["quantile"], source =>
         source.Session is MemberSession member && read(member) is { } samples
             ? Quantiles.Select(quantile => new Sample(samples.Percentile(quantile.Share) / 1_000, quantile.Word)).Where(sample => sample.Value > 0)

@@ -1,20 +1,21 @@
 namespace Pryvd.Metrics;
 
-/// <summary>What a metrics store may do with a figure.</summary>
+/// <summary>The Prometheus type of a metric.</summary>
 internal enum FigureKind
 {
-    /// <summary>A present value.</summary>
+    /// <summary>A current value, which can go up or down.</summary>
     Gauge,
 
-    /// <summary>It only grows, and begins anew with the daemon.</summary>
+    /// <summary>A value that only increases, and resets when the daemon restarts.</summary>
     Counter,
 }
 
-/// <summary>A figure at one moment: its name and meaning, and a value for each combination of its labels.</summary>
-/// <param name="Name">By the conventions of Prometheus, with its unit.</param>
-/// <param name="Help">One line for people.</param>
-/// <param name="Labels">Names of the labels that the samples have values for.</param>
+/// <summary>A metric at one point in time: its name, its description, and a value for each combination of labels.</summary>
+/// <param name="Name">Follows Prometheus conventions and includes the unit.</param>
+/// <param name="Help">A one-line description.</param>
+/// <param name="Labels">Names of the labels for which the samples have values.</param>
 internal sealed record Figure(string Name, FigureKind Kind, string Help, IReadOnlyList<string> Labels, IReadOnlyList<Sample> Samples);
 
-/// <param name="Labels">Values, in the order of the figure's labels.</param>
+/// <summary>One value of a metric.</summary>
+/// <param name="Labels">Label values, in the order of the metric's label names.</param>
 internal readonly record struct Sample(double Value, params string[] Labels);

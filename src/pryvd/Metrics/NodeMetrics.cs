@@ -5,10 +5,12 @@ using Pryvd.Store;
 
 namespace Pryvd.Metrics;
 
-/// <summary>All figures that this node serves, read when somebody asks.</summary>
+/// <summary>All metrics that this node exposes, collected on demand.</summary>
 internal sealed class NodeMetrics(NodeHost host, InstanceCounts counts, StatsdSeries statsd)
 {
-    /// <summary>Labels of every figure, so that stores can tell nodes apart however the figures reach them.</summary>
+    /// <summary>
+    /// Labels added to every metric, so that a metrics store can distinguish nodes whether it scrapes or receives pushes.
+    /// </summary>
     public IReadOnlyList<(string Name, string Value)> Common =>
         [("node", host.Identity?.Cluster.NodeName ?? host.Options.Name), ("datacenter", host.Options.Datacenter)];
 
@@ -20,7 +22,7 @@ internal sealed class NodeMetrics(NodeHost host, InstanceCounts counts, StatsdSe
         }
         catch (StoreException)
         {
-            // The state is being closed or has failed; the rest is still true.
+            // The state store is closing or has failed. The metrics that do not depend on it are still valid.
             return Read(new Source(host, null, counts, statsd));
         }
     }

@@ -4,15 +4,16 @@ using System.Text.Json.Nodes;
 
 namespace Pryvd.Metrics;
 
-/// <summary>Figures as the JSON of the OpenTelemetry protocol (OTLP over HTTP, version 1).</summary>
+/// <summary>Serializes metrics as JSON for the OpenTelemetry protocol (OTLP over HTTP, version 1).</summary>
 internal static class Otlp
 {
     private const int Cumulative = 2;
 
-    /// <param name="figures">Each name once.</param>
-    /// <param name="common">Attributes that every sample gets.</param>
-    /// <param name="since">When the counters began.</param>
-    /// <param name="now">Of the samples.</param>
+    /// <summary>Builds the body of an export request.</summary>
+    /// <param name="figures">The metrics, with unique names.</param>
+    /// <param name="common">Attributes added to every sample.</param>
+    /// <param name="since">Start time of the counters.</param>
+    /// <param name="now">Timestamp of the samples.</param>
     public static HttpContent Of(IEnumerable<Figure> figures, IReadOnlyList<(string Name, string Value)> common, DateTimeOffset since, DateTimeOffset now)
     {
         var request = new JsonObject
@@ -32,7 +33,7 @@ internal static class Otlp
 
     private static JsonNode Metric(Figure figure, IReadOnlyList<(string Name, string Value)> common, string since, string now)
     {
-        // JSON has no infinity.
+        // JSON cannot represent infinity or NaN.
         var points = new JsonArray([.. figure.Samples.Where(sample => double.IsFinite(sample.Value)).Select(sample => (JsonNode)new JsonObject
         {
             ["attributes"] = Attributes([.. common, .. figure.Labels.Zip(sample.Labels)]),

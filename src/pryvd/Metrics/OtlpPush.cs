@@ -1,6 +1,9 @@
 namespace Pryvd.Metrics;
 
-/// <summary>Sends the figures to a store again and again. One that hangs or refuses costs nothing but its own figures: the next ones have all that counters say.</summary>
+/// <summary>
+/// Periodically pushes metrics to a metrics store. If the store hangs or rejects a push, only those samples are lost, because
+/// counters are cumulative.
+/// </summary>
 internal sealed class OtlpPush : IAsyncDisposable
 {
     public static readonly TimeSpan Pace = TimeSpan.FromSeconds(15);
@@ -22,10 +25,11 @@ internal sealed class OtlpPush : IAsyncDisposable
         _running = Task.Run(RunAsync);
     }
 
-    /// <param name="metrics">Those of this node.</param>
-    /// <param name="address">As the OpenTelemetry tools take it: /v1/metrics is added.</param>
-    /// <param name="log">Hears of the first failure, and when it is over.</param>
-    /// <param name="clock">Sets the pace.</param>
+    /// <summary>Starts pushing in the background.</summary>
+    /// <param name="metrics">The metrics of this node.</param>
+    /// <param name="address">Base URL, as in the OpenTelemetry tools: /v1/metrics is appended.</param>
+    /// <param name="log">Receives the first failure and the recovery.</param>
+    /// <param name="clock">Drives the push timer.</param>
     public static OtlpPush Begin(NodeMetrics metrics, Uri address, Serilog.ILogger log, TimeProvider clock) =>
         new(metrics, new Uri($"{address.AbsoluteUri.TrimEnd('/')}/v1/metrics"), log, clock);
 
@@ -50,11 +54,11 @@ internal sealed class OtlpPush : IAsyncDisposable
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
-            // The daemon stops.
+            // The daemon is shutting down.
         }
     }
 
-    /// <returns>Why it was not taken, or null.</returns>
+    /// <summary>Returns an error message, or null if the store accepted the metrics.</summary>
     private async Task<string?> SendAsync()
     {
         using var content = Otlp.Of(_metrics.Read(), _metrics.Common, _since, _clock.GetUtcNow());
@@ -62,7 +66,7 @@ internal sealed class OtlpPush : IAsyncDisposable
         {
             using var request = new HttpRequestMessage(HttpMethod.Post, _address) { Content = content };
             using var reply = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, _stop.Token).ConfigureAwait(false);
-            return reply.IsSuccessStatusCode ? null : $"it answers {(int)reply.StatusCode} {reply.ReasonPhrase}";
+            return reply.IsSuccessStatusCode ? null : $"the server returned {(int)reply.StatusCode} {reply.ReasonPhrase}";
         }
         catch (HttpRequestException failure)
         {
@@ -78,11 +82,11 @@ internal sealed class OtlpPush : IAsyncDisposable
     {
         if (problem is not null && _problem is null)
         {
-            _log.Warning("Metrics are not taken by {Address}: {Problem}. They are sent again every {Seconds} s", _address, problem, Pace.TotalSeconds);
+            _log.Warning("Cannot push metrics to {Address}: {Problem}. Retrying every {Seconds} s", _address, problem, Pace.TotalSeconds);
         }
         else if (problem is null && _problem is not null)
         {
-            _log.Information("Metrics are taken by {Address} again", _address);
+            _log.Information("Pushing metrics to {Address} works again", _address);
         }
 
         _problem = problem;

@@ -3,13 +3,14 @@ using System.Text;
 
 namespace Pryvd.Metrics;
 
-/// <summary>Figures in the text format of Prometheus, version 0.0.4. Labels may hold any text.</summary>
+/// <summary>Formats metrics in the Prometheus text format, version 0.0.4. Label values may contain any text.</summary>
 internal static class PrometheusText
 {
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
 
-    /// <param name="figures">Each name once.</param>
-    /// <param name="common">Labels that every sample gets.</param>
+    /// <summary>Returns the body of a scrape response.</summary>
+    /// <param name="figures">The metrics, with unique names.</param>
+    /// <param name="common">Labels added to every sample.</param>
     public static string Of(IEnumerable<Figure> figures, IReadOnlyList<(string Name, string Value)> common)
     {
         var text = new StringBuilder();

@@ -6,12 +6,12 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Metrics;
 
-/// <summary>Where the figures of one moment come from.</summary>
-/// <param name="Session">Null while the node is in no cluster.</param>
-/// <param name="Counts">What the agent counted.</param>
-/// <param name="Statsd">What instances said.</param>
+/// <summary>The data sources for one collection of metrics.</summary>
+/// <param name="Session">Null while the node is not in a cluster.</param>
+/// <param name="Counts">The agent's counters.</param>
+/// <param name="Statsd">Metrics that instances sent over StatsD.</param>
 internal sealed record Source(NodeHost Host, ClusterSession? Session, InstanceCounts Counts, StatsdSeries Statsd)
 {
-    /// <summary>One state for all figures, so that they agree.</summary>
+    /// <summary>All metrics read the same version of the state, so that they are consistent.</summary>
     public ClusterState State { get; init; } = Session?.Store.Read().State ?? ClusterState.Empty;
 }

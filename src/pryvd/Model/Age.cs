@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Pryvd.Model;
 
-/// <summary>How long something has been so, for people: in the largest unit of which there are at least two.</summary>
+/// <summary>Formats an age for display, in the largest unit that fits at least twice.</summary>
 public static class Age
 {
     private static readonly (long Ms, string Name)[] Units = [(86_400_000, "days"), (3_600_000, "h"), (60_000, "min")];

@@ -3,14 +3,14 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Model;
 
-/// <summary>Where backups go, when, and how many are kept (S5): the variables <c>pryvd.backup.*</c> of the cluster.</summary>
+/// <summary>The repository, schedule and retention of backups (S5): the cluster variables <c>pryvd.backup.*</c>.</summary>
 public sealed partial record BackupSettings
 {
     public const string Prefix = Settings.Prefix + "backup.";
 
     public const string ToKey = Prefix + "to";
 
-    /// <summary>The key of everything that is kept there.</summary>
+    /// <summary>The setting that holds the repository's encryption password.</summary>
     public const string PasswordKey = Prefix + "password";
 
     public const string ScheduleKey = Prefix + "schedule";
@@ -19,25 +19,32 @@ public sealed partial record BackupSettings
 
     public const string RateKey = Prefix + "rate";
 
-    /// <summary>Further variables for restic, such as the credentials of a bucket.</summary>
+    /// <summary>Prefix of extra environment variables for restic, such as the credentials of a bucket.</summary>
     public const string EnvironmentPrefix = Prefix + "env.";
 
-    /// <summary>The name under which the state has when the schedule was carried out last.</summary>
+    /// <summary>The key under which the state records when the schedule last ran.</summary>
     public const string Scheduled = "schedule";
 
-    /// <summary>What the result says of a backup whose files were read one after the other while something wrote to them. The reason follows.</summary>
+    /// <summary>
+    /// Marks the result of a backup whose files were read while they were being written, so that it may be inconsistent. The
+    /// reason follows this text.
+    /// </summary>
     public const string Torn = "not of one moment, so it may not open";
 
-    /// <summary>The version of the cluster from which on there are these settings.</summary>
+    /// <summary>The cluster version that introduced these settings.</summary>
     public const uint Since = 2;
 
-    /// <summary>The policy of a new place for which people name none. People who are deleted are in old backups for as long.</summary>
+    /// <summary>
+    /// Default retention policy of a new repository. The data of deleted users stays in old backups for this long.
+    /// </summary>
     public const string UsualKeep = "last=10 daily=7 weekly=4 monthly=6";
 
-    /// <summary>When all is saved in a new place for which people say nothing: nobody should find out after a year that no backup was ever made.</summary>
+    /// <summary>
+    /// Default schedule of a new repository, so that an operator does not discover a year later that no backup was ever taken.
+    /// </summary>
     public const string UsualSchedule = "0 3 * * *";
 
-    /// <summary>What restic writes before a colon; anything else there is the name of a node.</summary>
+    /// <summary>Repository schemes of restic. Any other text before the colon is a node name.</summary>
     public static readonly IReadOnlyList<string> Schemes = ["local", "sftp", "s3", "rest", "b2", "azure", "gs", "swift", "rclone"];
 
     private const int MaxCharacters = 2_000;
@@ -46,22 +53,24 @@ public sealed partial record BackupSettings
 
     private static readonly string[] Ages = ["last", "hourly", "daily", "weekly", "monthly", "yearly"];
 
-    /// <summary>A folder, NODE:FOLDER, or a repository as restic writes it, without its password. Empty while no backups are made.</summary>
+    /// <summary>
+    /// A folder, NODE:FOLDER, or a restic repository URL without its password. Empty if backups are not configured.
+    /// </summary>
     public required string To { get; init; }
 
-    /// <summary>When the place was set, in the cluster's time.</summary>
+    /// <summary>Cluster time at which the repository was set.</summary>
     public long PlacedMs { get; init; }
 
-    /// <summary>Five fields of cron, in UTC. Empty for none.</summary>
+    /// <summary>A five-field cron expression in UTC, or empty for no schedule.</summary>
     public required string Schedule { get; init; }
 
-    /// <summary>When the schedule was set, in the cluster's time.</summary>
+    /// <summary>Cluster time at which the schedule was set.</summary>
     public required long ScheduledMs { get; init; }
 
-    /// <summary>Such as <c>daily=7 weekly=4</c>; empty to keep all.</summary>
+    /// <summary>The retention policy, such as <c>daily=7 weekly=4</c>, or empty to keep all backups.</summary>
     public required string Keep { get; init; }
 
-    /// <summary>Bytes a second to the place and from it; 0 for no bound.</summary>
+    /// <summary>Bandwidth limit for uploads and downloads in bytes per second, or 0 for no limit.</summary>
     public required long Rate { get; init; }
 
     public static BackupSettings Of(VarTable vars) => new()
@@ -74,25 +83,30 @@ public sealed partial record BackupSettings
         Rate = Quantities.TryBytes(Text(vars, RateKey), out var rate) ? rate : 0,
     };
 
-    /// <summary>The node that has the folder; null for a place that all nodes reach by themselves.</summary>
-    /// <param name="to">As <see cref="To"/>.</param>
+    /// <summary>Returns the node that hosts the repository folder, or null if all nodes access the repository directly.</summary>
+    /// <param name="to">A value of <see cref="To"/>.</param>
     public static string? NodeOf(string to) => to.Split(':', 2) is [var node, ['/', ..]] && Names.IsName(node) && !Schemes.Contains(node) ? node : null;
 
-    /// <summary>A text without the passwords of URLs in it.</summary>
+    /// <summary>Masks the passwords of all URLs in the text.</summary>
     public static string Masked(string text) => Password().Replace(text, "***");
 
-    /// <summary>Whether this is a place with a password that was set without <c>backup setup</c>, which seals it.</summary>
+    /// <summary>
+    /// Returns true if the value is a repository URL that contains a password. Such a value was set without <c>backup setup</c>,
+    /// which would encrypt the password.
+    /// </summary>
     public static bool HasPassword(string key, string json) => key == ToKey && Masked(json) != json;
 
-    /// <summary>Whether a variable of this key is one of them.</summary>
+    /// <summary>Returns true if the key is a backup setting.</summary>
     public static bool IsKey(string key) => Keys.Contains(key) || (key.StartsWith(EnvironmentPrefix, StringComparison.Ordinal) && IsVariable(key[EnvironmentPrefix.Length..]));
 
-    /// <summary>What a program that reads the place has to know, by the names of restic's variables. Secrets are still sealed.</summary>
+    /// <summary>
+    /// Returns the environment variables that restic needs to access the repository. Secret values are still encrypted.
+    /// </summary>
     public static IEnumerable<(string Name, ExtraVar Value)> Environment(VarTable vars) => vars.InScope(VarScope.Cluster)
         .Where(item => item.Name.Key == PasswordKey || item.Name.Key.StartsWith(EnvironmentPrefix, StringComparison.Ordinal))
         .Select(item => (item.Name.Key == PasswordKey ? "RESTIC_PASSWORD" : item.Name.Key[EnvironmentPrefix.Length..], item));
 
-    /// <summary>What is wrong with a value, or null.</summary>
+    /// <summary>Returns an error message, or null if the value is valid.</summary>
     public static string? Problem(string key, string json)
     {
         if (!json.StartsWith('"') || json.Length > MaxCharacters)
@@ -110,14 +124,14 @@ public sealed partial record BackupSettings
         };
     }
 
-    /// <summary>The policy as pairs, such as <c>daily</c> and 7.</summary>
+    /// <summary>Parses a retention policy into pairs, such as <c>daily</c> and 7.</summary>
     public static IEnumerable<(string Age, int Count)> Kept(string keep) =>
         keep.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(word => word.Split('=')).Select(pair => (pair[0], int.Parse(pair[1], CultureInfo.InvariantCulture)));
 
     private static bool IsKeep(string text) => text.Split(' ', StringSplitOptions.RemoveEmptyEntries) is { Length: > 0 } words
         && words.All(word => word.Split('=') is [var age, var count] && Ages.Contains(age) && int.TryParse(count, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is > 0 and < 10_000);
 
-    /// <summary>Only the form, which every version sees alike; the leader reads the meaning.</summary>
+    /// <summary>Checks only the syntax, which all versions agree on. The leader interprets the schedule.</summary>
     private static bool IsSchedule(string text) =>
         text.Split(' ', StringSplitOptions.RemoveEmptyEntries).Length == 5 && text.All(c => char.IsAsciiLetterOrDigit(c) || c is ' ' or '*' or '/' or ',' or '-' or '?' or '#');
 

@@ -1,6 +1,6 @@
 namespace Pryvd.Model;
 
-/// <summary>Cuts free text to a bound, the same way on every node.</summary>
+/// <summary>Truncates free text to a maximum length, identically on every node.</summary>
 public static class Clip
 {
     public static string To(string text, int characters)
@@ -10,7 +10,7 @@ public static class Clip
             return text;
         }
 
-        // Half of a surrogate pair would be another text once it has been on the disk.
+        // Do not split a surrogate pair: a lone surrogate changes when it is written to disk and read back.
         return char.IsHighSurrogate(text[characters - 1]) ? text[..(characters - 1)] : text[..characters];
     }
 }

@@ -3,7 +3,7 @@ using Pryv.Consensus;
 
 namespace Pryvd.Model;
 
-/// <summary>What the cluster is: one record, made by its first command.</summary>
+/// <summary>The identity of the cluster: a single record, created by the first command.</summary>
 public sealed record ClusterInfo
 {
     public required string Id { get; init; }
@@ -12,22 +12,23 @@ public sealed record ClusterInfo
 
     public required Epoch Epoch { get; init; }
 
-    /// <summary>The version of the command set that all members understand; it only goes up.</summary>
+    /// <summary>The version of the command set that all members support. It never decreases.</summary>
     public required uint ClusterVersion { get; init; }
 
     public required ByteString AuthorityCertificate { get; init; }
 
-    /// <summary>The authority's and the sealing key, wrapped for the operator's recovery key.</summary>
+    /// <summary>The authority's key and the sealing key, encrypted with the operator's recovery key.</summary>
     public required ByteString WrappedKeys { get; init; }
 
     public required ByteString RecoveryPublicKey { get; init; }
 
     /// <summary>
-    /// The longest dead timeout that was in force before it was lowered, in milliseconds, while leases of that length may be held and nodes may
-    /// report at that pace; 0 when there is none. A later leader must know of it, too.
+    /// After the dead timeout was lowered, its longest previous value in milliseconds, otherwise 0. It stays set while leases of
+    /// that length may be valid and nodes may still report at the old interval. It is replicated because a later leader needs it
+    /// too.
     /// </summary>
     public int FormerDeadTimeoutMs { get; init; }
 
-    /// <summary>To when the cluster's time was set back last, milliseconds since 1970-01-01 UTC; 0 if it never was.</summary>
+    /// <summary>The value to which the cluster time was last set back, in Unix milliseconds, or 0 if it never was.</summary>
     public long TimeSetBackMs { get; init; }
 }

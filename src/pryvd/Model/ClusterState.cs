@@ -7,14 +7,14 @@ using Pryvd.Model.Users;
 namespace Pryvd.Model;
 
 /// <summary>
-/// The replicated state that is held in memory, immutable: a reader that holds one sees a whole state of one index. Events,
-/// history and replies are on disk only.
+/// The in-memory part of the replicated state. It is immutable, so a reader sees a consistent state at one log index. Events,
+/// history and replies are only on disk.
 /// </summary>
 public sealed record ClusterState
 {
     public static readonly ClusterState Empty = new();
 
-    /// <summary>Null until the cluster was made.</summary>
+    /// <summary>Null until the cluster is created.</summary>
     public ClusterInfo? Cluster { get; init; }
 
     public NodeTable Nodes { get; init; } = NodeTable.Empty;
@@ -26,49 +26,57 @@ public sealed record ClusterState
     public ImmutableSortedDictionary<string, Token> Tokens { get; init; } =
         ImmutableSortedDictionary.Create<string, Token>(StringComparer.Ordinal);
 
-    /// <summary>By serial number.</summary>
+    /// <summary>Revoked certificates by serial number.</summary>
     public ImmutableSortedDictionary<string, RevokedCertificate> Revoked { get; init; } =
         ImmutableSortedDictionary.Create<string, RevokedCertificate>(StringComparer.Ordinal);
 
-    /// <summary>By node name.</summary>
+    /// <summary>The group and tags assigned to node names, by name.</summary>
     public ImmutableSortedDictionary<string, Commissioned> Commissioned { get; init; } =
         ImmutableSortedDictionary.Create<string, Commissioned>(StringComparer.Ordinal);
 
-    /// <summary>What is known from sources of machines, by the name of the source.</summary>
+    /// <summary>The last known contents of each machine source, by source name.</summary>
     public ImmutableSortedDictionary<string, MachineSource> Sources { get; init; } =
         ImmutableSortedDictionary.Create<string, MachineSource>(StringComparer.Ordinal);
 
-    /// <summary>What receivers of messages were told, by their names.</summary>
+    /// <summary>What each notification receiver has been sent, by receiver name.</summary>
     public ImmutableSortedDictionary<string, Told> Told { get; init; } = ImmutableSortedDictionary.Create<string, Told>(StringComparer.Ordinal);
 
     public ComponentTables Running { get; init; } = ComponentTables.Empty;
 
-    /// <summary>By number: those that run, and the last ones that ended.</summary>
+    /// <summary>Running and recently finished jobs, by number.</summary>
     public ImmutableSortedDictionary<long, Job> Jobs { get; init; } = ImmutableSortedDictionary<long, Job>.Empty;
 
-    /// <summary>How many users live in each instance that has some.</summary>
+    /// <summary>Number of users in each instance that has any.</summary>
     public ImmutableSortedDictionary<InstanceId, long> UserCounts { get; init; } = ImmutableSortedDictionary<InstanceId, long>.Empty;
 
-    /// <summary>When instances and the cluster's state were saved last, in the cluster's time; and when the schedule was carried out last (<see cref="BackupSettings.Scheduled"/>).</summary>
+    /// <summary>
+    /// Cluster time of the last backup of each instance and of the cluster state, and of the last run of the schedule
+    /// (<see cref="BackupSettings.Scheduled"/>).
+    /// </summary>
     public ImmutableSortedDictionary<string, long> Backups { get; init; } = ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
 
-    /// <summary>Copies of users' data to read from.</summary>
+    /// <summary>Read replicas of users' data.</summary>
     public UserReplicaTable UserReplicas { get; init; } = UserReplicaTable.Empty;
 
-    /// <summary>The time of the last command, milliseconds since 1970-01-01 UTC; it goes back only where it is set back.</summary>
+    /// <summary>
+    /// Time of the last command in Unix milliseconds. It decreases only when the cluster time is explicitly set back.
+    /// </summary>
     public long TimeMs { get; init; }
 
-    /// <summary>The newest event that is no longer kept; whoever asks from before it has missed something.</summary>
+    /// <summary>Position of the newest pruned event. A reader that resumes from an earlier position has missed events.</summary>
     public EventPosition EventsPrunedTo { get; init; } = EventPosition.Zero;
 
-    /// <summary>All machines that sources list or listed, each once; one that is listed now counts before one that is missing.</summary>
+    /// <summary>
+    /// All machines that any source lists or has listed, without duplicates. A current listing takes precedence over a missing
+    /// one.
+    /// </summary>
     public IEnumerable<(MachineSource Source, Machine Machine)> Machines => Sources.Values
         .SelectMany(source => source.Machines.Values.Select(machine => (Source: source, Machine: machine)))
         .OrderBy(found => found.Machine.Name, StringComparer.Ordinal).ThenBy(found => found.Machine.IsMissing).DistinctBy(found => found.Machine.Name);
 
     /// <summary>
-    /// When something was that has this time in the records. Before the cluster's time was set back, it may have got a later time than now; it counts as old
-    /// as that moment (invariant 12).
+    /// Corrects a recorded timestamp. One recorded before the cluster time was set back may lie in the future, and is then
+    /// treated as the time of the setback (invariant 12).
     /// </summary>
     public long PastMs(long recordedMs) => recordedMs > TimeMs && Cluster is { TimeSetBackMs: > 0 and var setBack } ? setBack : recordedMs;
 

@@ -1,10 +1,12 @@
 namespace Pryvd.Model;
 
-/// <summary>Commissions the machines of a source that fit, as an operator would with <c>node commission</c>.</summary>
-/// <param name="Name">What the name must look like; <c>*</c> stands for any text. Empty for all names.</param>
-/// <param name="Tag">A tag that the machine must have, KEY or KEY=VALUE; empty for none.</param>
-/// <param name="Group">The group that it gets; empty for none.</param>
-/// <param name="Tags">The tags that it gets besides those of the source.</param>
+/// <summary>
+/// Automatically commissions the matching machines of a source, as an operator would with <c>node commission</c>.
+/// </summary>
+/// <param name="Name">Pattern for the machine name, in which <c>*</c> matches any text. Empty matches all names.</param>
+/// <param name="Tag">A tag that the machine must have, as KEY or KEY=VALUE, or empty.</param>
+/// <param name="Group">The group to assign, or empty.</param>
+/// <param name="Tags">Tags to assign in addition to those of the source.</param>
 public sealed record CommissionRule(string Name, string Tag, string Group, TagSet Tags)
 {
     public bool Fits(Machine machine) => (Name.Length == 0 || IsLike(machine.Name, Name)) && (Tag.Length == 0 || HasTag(machine.Tags));
@@ -15,7 +17,9 @@ public sealed record CommissionRule(string Name, string Tag, string Group, TagSe
         return equals < 0 ? tags.Has(Tag) : tags.Items.TryGetValue(Tag[..equals], out var value) && value == Tag[(equals + 1)..];
     }
 
-    /// <summary>The pieces between the stars follow each other; the first begins the name and the last ends it.</summary>
+    /// <summary>
+    /// The segments between the stars must occur in order, with the first at the start of the name and the last at its end.
+    /// </summary>
     private static bool IsLike(string name, string pattern)
     {
         var pieces = pattern.Split('*');

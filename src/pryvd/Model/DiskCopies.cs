@@ -4,39 +4,46 @@ using Pryv.Consensus;
 namespace Pryvd.Model;
 
 /// <summary>
-/// What a node says with tags so that copies of its disk are known (M14): how often the member has started or gone on for an hour, and where a copy asked for it. People see neither among its tags.
+/// Internal tags with which a node helps to detect copies of its disk (M14): the member's start count and hours of uptime, and
+/// the address of a detected clone. They are hidden from the displayed tags.
 /// </summary>
 public static class DiskCopies
 {
     private const string StartsKey = "pryvd.starts";
 
-    /// <param name="member">Whose log it is: a new one has no older copies.</param>
-    /// <param name="starts">The last one's number.</param>
-    /// <param name="hours">For how many it has gone on since it was made.</param>
+    /// <summary>Builds the tag with the start count and uptime.</summary>
+    /// <param name="member">The member that owns the log. A new member has no older copies.</param>
+    /// <param name="starts">Number of the latest start.</param>
+    /// <param name="hours">Hours of uptime since the member was created.</param>
     public static TagSet Started(MemberId member, long starts, long hours) =>
         TagSet.From([KeyValuePair.Create(StartsKey, string.Create(CultureInfo.InvariantCulture, $"{member}:{starts}:{hours}"))]);
 
-    /// <summary>The number that was told of this member; 0 for none.</summary>
+    /// <summary>Returns the start count reported for this member, or 0.</summary>
     public static long StartsOf(Node node, MemberId member) => Number(node, member, 1);
 
-    /// <summary>The same of its hours.</summary>
+    /// <summary>Returns the hours of uptime reported for this member, or 0.</summary>
     public static long HoursOf(Node node, MemberId member) => Number(node, member, 2);
 
     private static long Number(Node node, MemberId member, int part) =>
         node.ReportedTags.Items.GetValueOrDefault(StartsKey)?.Split(':') is { Length: 3 } parts && parts[0] == member.ToString()
         && long.TryParse(parts[part], NumberStyles.None, CultureInfo.InvariantCulture, out var count) ? count : 0;
 
-    /// <summary>Whether nothing has changed but these numbers. They are told each hour, which is no news to people.</summary>
+    /// <summary>
+    /// Returns true if only the counters changed. They are reported every hour, which is of no interest to operators.
+    /// </summary>
     public static bool IsOnlyCounted(TagSet before, TagSet now) => before.Has(StartsKey) && now.Has(StartsKey) && before.Without([StartsKey]).Equals(now.Without([StartsKey]));
 
-    /// <summary>Where a copy of the node's machine runs now; null where none does.</summary>
+    /// <summary>Returns the address at which a clone of the node's machine is running, or null.</summary>
     public static string? Of(Node node) => node.Warnings.FirstOrDefault(warning => warning.Kind == NodeWarningKind.Cloned)?.Subject;
 
-    /// <summary>What people can do when the node's own machine never comes back; null where it has no copy. The copy has the same certificate, so the node must not be taken out.</summary>
+    /// <summary>
+    /// Returns advice for the case that the original machine never returns, or null if the node has no clone. The clone has the
+    /// same certificate, so the node must not be removed.
+    /// </summary>
     public static string? Advice(Node node) => Of(node) is { } place
-        ? $"If that machine is off for good, its copy at {place} takes its place after 'systemctl restart pryvd' there; the data of instances is as old as the copy."
+        ? $"If that machine is permanently down, run 'systemctl restart pryvd' on its copy at {place} to let the copy take over. The data of instances will be as old as the copy."
         : null;
 
-    /// <summary>The tags that people have use for.</summary>
+    /// <summary>Removes the internal tags, leaving those shown to operators.</summary>
     public static TagSet Without(TagSet tags) => tags.Without([StartsKey]);
 }

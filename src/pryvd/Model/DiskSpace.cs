@@ -1,4 +1,7 @@
 namespace Pryvd.Model;
 
-/// <summary>How much a disk holds and how much is left, in bytes and in files. A file system that makes as many files as fit has 0 for <paramref name="Files"/>.</summary>
+/// <summary>
+/// Total and free capacity of a disk, in bytes and in inodes. <paramref name="Files"/> is 0 for a file system without a fixed
+/// inode limit.
+/// </summary>
 public readonly record struct DiskSpace(long Bytes, long FreeBytes, long Files, long FreeFiles);

@@ -1,8 +1,8 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// Duties are tags, such as <c>duty.logs=yes</c>: so they come from the node's file or from the cluster, and components can ask for them.
-/// A node without such a tag is manager and worker.
+/// Duties are stored as tags, such as <c>duty.logs=yes</c>, so they can come from the node's configuration or from the cluster,
+/// and components can require them. A node without duty tags is a manager and a worker.
 /// </summary>
 public static class Duties
 {
@@ -14,7 +14,7 @@ public static class Duties
 
     private static readonly string[] Keys = [.. Enum.GetNames<Duty>().Select(name => Prefix + name.ToLowerInvariant())];
 
-    /// <summary>The tag of a node that collects no logs any more and still has lines.</summary>
+    /// <summary>The tag of a node that no longer collects logs but still stores collected lines.</summary>
     public static TagSet LogsKept { get; } = TagSet.From([KeyValuePair.Create(LogsKeptKey, Yes)]);
 
     public static IReadOnlyList<Duty> Usual { get; } = [Duty.Manager, Duty.Worker];
@@ -27,26 +27,30 @@ public static class Duties
 
     public static bool KeepsLogs(this Node node) => node.EffectiveTags.Has(LogsKeptKey);
 
-    /// <param name="reported">What the node says of itself.</param>
-    /// <param name="given">What the cluster gave to its name, which wins.</param>
-    /// <param name="duty">The duty asked for.</param>
+    /// <summary>Returns true if the tags give a node the duty.</summary>
+    /// <param name="reported">Tags that the node reports.</param>
+    /// <param name="given">Tags that the cluster assigned to the node's name. These take precedence.</param>
+    /// <param name="duty">The duty to check.</param>
     public static bool Has(TagSet reported, TagSet given, Duty duty) => Said(given, duty) ?? Said(reported, duty) ?? Usual.Contains(duty);
 
     public static IEnumerable<Duty> Of(Node node) => Enum.GetValues<Duty>().Where(duty => node.Has(duty));
 
-    /// <summary>Whether the node has the duty is <c>yes</c> or <c>no</c>, also where no tag says so; null when the key names no duty.</summary>
+    /// <summary>
+    /// Returns the effective value of a duty tag, <c>yes</c> or <c>no</c>, even if the tag is not set. Returns null if the key is
+    /// not a duty.
+    /// </summary>
     public static string? TagOf(Node node, string key) => Array.IndexOf(Keys, key) switch
     {
         < 0 => null,
         var duty => node.Has((Duty)duty) ? Yes : No,
     };
 
-    /// <summary>The tags of a node with these duties; none where they are the usual ones.</summary>
+    /// <summary>Returns the tags that give a node these duties. Default values are omitted.</summary>
     public static IEnumerable<KeyValuePair<string, string>> TagsOf(IReadOnlyCollection<Duty> duties) => Enum.GetValues<Duty>()
         .Where(duty => duties.Contains(duty) != Usual.Contains(duty))
         .Select(duty => KeyValuePair.Create(Keys[(int)duty], duties.Contains(duty) ? Yes : No));
 
-    /// <summary>What is wrong with tags that look like duties, or null.</summary>
+    /// <summary>Returns an error message if a duty tag is invalid, otherwise null.</summary>
     public static string? Problem(IEnumerable<KeyValuePair<string, string>> tags)
     {
         foreach (var (key, value) in tags.Where(tag => tag.Key.StartsWith(Prefix, StringComparison.Ordinal)))
@@ -73,18 +77,18 @@ public static class Duties
     };
 }
 
-/// <summary>What a node is there for. It has any mix of them; <see cref="Duties"/> says which.</summary>
+/// <summary>A purpose of a node. A node may have any combination; see <see cref="Duties"/>.</summary>
 public enum Duty
 {
-    /// <summary>May hold the log and vote.</summary>
+    /// <summary>The node may hold the Raft log and vote.</summary>
     Manager,
 
-    /// <summary>Gets instances.</summary>
+    /// <summary>Instances may be placed on the node.</summary>
     Worker,
 
-    /// <summary>Runs proxies. It means nothing to pryvd itself: component files ask for it.</summary>
+    /// <summary>The node runs proxies. pryvd itself ignores this duty, but component files can require it.</summary>
     Router,
 
-    /// <summary>Collects logs of its datacenter.</summary>
+    /// <summary>The node collects the logs of its datacenter.</summary>
     Logs,
 }

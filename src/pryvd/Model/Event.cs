@@ -1,9 +1,11 @@
 namespace Pryvd.Model;
 
-/// <summary>One record of something that changed.</summary>
-/// <param name="Kind">For example var.set, node.state, token.created.</param>
-/// <param name="About">What changed; <see cref="Subject"/> is its text, as the other texts are of their values.</param>
-/// <param name="OldValue">JSON text, empty when there was none; secrets are masked, long values given by size and hash.</param>
+/// <summary>A record of one change to the cluster state.</summary>
+/// <param name="Kind">For example var.set, node.state or token.created.</param>
+/// <param name="About">The object that changed. <see cref="Subject"/> is its string form, as <see cref="Old"/> and
+/// <see cref="New"/> are of the values.</param>
+/// <param name="OldValue">JSON text, or empty if there was no value. Secrets are masked, and long values are replaced by their
+/// size and hash.</param>
 public sealed record Event(
     EventPosition Position, long TimeMs, Actor Actor, string Kind, EventSubject About, Utf8Text OldValue, Utf8Text NewValue, string Cause)
 {

@@ -5,14 +5,14 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Model;
 
 /// <summary>
-/// Where an event stands: the epoch, the index of its command, and its number within that command, counted from 1.
-/// Written as <c>EPOCH:INDEX:NUMBER</c>.
+/// The position of an event: the epoch, the log index of its command, and its number within that command, counted from 1. Written
+/// as <c>EPOCH:INDEX:NUMBER</c>.
 /// </summary>
 public readonly record struct EventPosition(Epoch Epoch, LogIndex Index, int Number) : IComparable<EventPosition>
 {
     public static readonly EventPosition Zero = new(new Epoch(0), LogIndex.Zero, 0);
 
-    /// <summary>After every event that commands up to <paramref name="index"/> can have made.</summary>
+    /// <summary>Returns a position after all events of the commands up to <paramref name="index"/>.</summary>
     public static EventPosition EndOf(Epoch epoch, LogIndex index) => new(epoch, index, int.MaxValue);
 
     public static bool TryParse(ReadOnlySpan<char> text, out EventPosition position)
@@ -29,7 +29,7 @@ public readonly record struct EventPosition(Epoch Epoch, LogIndex Index, int Num
         return true;
     }
 
-    /// <summary>The form that sorts as text: each number with leading zeros.</summary>
+    /// <summary>Returns the position with zero-padded numbers, so that it sorts correctly as text.</summary>
     public string SortKey() => SortKey(stackalloc char[RowKey.Room]).ToString();
 
     public ReadOnlySpan<char> SortKey(Span<char> room) => RowKey.Write(room, $"{Epoch.Value:D10}:{Index.Value:D19}:{Number:D10}");

@@ -1,8 +1,8 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// What an event is about, for example <c>var/cluster/KEY</c> or <c>node/NAME</c>. Of a variable it is made of the name when somebody asks:
-/// each write makes an event on every node, and few are read.
+/// The subject of an event, for example <c>var/cluster/KEY</c> or <c>node/NAME</c>. For a variable the string is built on demand,
+/// because every write creates an event on every node and few are ever read.
 /// </summary>
 public readonly struct EventSubject : IEquatable<EventSubject>
 {
@@ -15,10 +15,10 @@ public readonly struct EventSubject : IEquatable<EventSubject>
 
     public EventSubject(VarName variable) => _variable = variable;
 
-    /// <summary>The variable that it is, or null.</summary>
+    /// <summary>The variable, or null if the subject is not a variable.</summary>
     public VarName? Variable => _text is null ? _variable : null;
 
-    /// <summary>Without making the text: each watcher asks this of each event.</summary>
+    /// <summary>Does not allocate the string, because every watcher calls this for every event.</summary>
     public bool StartsWith(string prefix)
     {
         if (_text is not null)
@@ -39,7 +39,9 @@ public readonly struct EventSubject : IEquatable<EventSubject>
 
     public override string ToString() => _text ?? $"{OfVariables}{_variable.Scope}/{_variable.Key}";
 
-    /// <summary>Whether a piece of the text is what is left of a prefix, or begins it.</summary>
+    /// <summary>
+    /// Compares a segment of the subject with the start of the remaining prefix, and advances past the compared characters.
+    /// </summary>
     private static bool Passes(string piece, ref ReadOnlySpan<char> left)
     {
         var common = Math.Min(piece.Length, left.Length);

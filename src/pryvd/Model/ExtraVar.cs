@@ -5,27 +5,27 @@ using Pryv.Consensus;
 namespace Pryvd.Model;
 
 /// <summary>
-/// One version of a variable. A deleted one stays for a while as the version that ended it, so that versions go on where
-/// they were when it is set again.
+/// One version of a variable. A deletion is kept for a while as a tombstone, so that version numbers continue if the variable is
+/// set again.
 /// </summary>
 public sealed record ExtraVar
 {
-    /// <summary>What is shown in place of a secret.</summary>
+    /// <summary>The text shown instead of a secret.</summary>
     public const string Mask = "\"***\"";
 
     public static readonly Utf8Text MaskText = Utf8Text.From(Mask);
 
-    /// <summary>Opens as no value.</summary>
+    /// <summary>A placeholder ciphertext that does not decrypt to any value.</summary>
     private static readonly ByteString Nothing = ByteString.CopyFrom(0);
 
     public required VarName Name { get; init; }
 
-    /// <summary>JSON text; empty for a secret and for a deleted one.</summary>
+    /// <summary>JSON text, or empty if the variable is secret or deleted.</summary>
     public required Utf8Text Value { get; init; }
 
     public string Json => Value.ToString();
 
-    /// <summary>A JSON value as programs want it: strings without quotes, everything else as JSON.</summary>
+    /// <summary>Converts a JSON value for use by programs: strings lose their quotes, and everything else stays JSON.</summary>
     public static string Bare(string json)
     {
         if (!json.StartsWith('"'))
@@ -37,15 +37,15 @@ public sealed record ExtraVar
         return document.RootElement.GetString()!;
     }
 
-    /// <summary>The value of a secret, sealed under the cluster's sealing key.</summary>
+    /// <summary>The value of a secret, encrypted with the cluster's sealing key.</summary>
     public required ByteString Sealed { get; init; }
 
     public required bool Deleted { get; init; }
 
-    /// <summary>Counts from 1; setting and deleting both make one.</summary>
+    /// <summary>Starts at 1. Both setting and deleting create a new version.</summary>
     public required long Version { get; init; }
 
-    /// <summary>The oldest version that the history still holds.</summary>
+    /// <summary>The oldest version that is still in the history.</summary>
     public required long OldestVersion { get; init; }
 
     public required LogIndex Index { get; init; }
@@ -56,12 +56,26 @@ public sealed record ExtraVar
 
     public bool IsSecret => !Sealed.IsEmpty;
 
-    /// <summary>What it counts against the cluster's limit, in bytes or more.</summary>
+    /// <summary>An upper estimate of the size in bytes, which counts toward the cluster's limit.</summary>
     public int Size => (Value.CharCount * 2) + Sealed.Length + 256;
 
     /// <summary>The value for output, logs and events: JSON text, a mask for a secret, empty when deleted.</summary>
-    public Utf8Text Shown => Deleted ? default : IsSecret ? MaskText : Value;
+    public Utf8Text Shown
+    {
+        get
+        {
+            if (Deleted)
+            {
+                return default;
+            }
 
-    /// <summary>A former version of what is a secret by now: its value may still be in use somewhere, or tell of the present one.</summary>
+            return IsSecret ? MaskText : Value;
+        }
+    }
+
+    /// <summary>
+    /// This version with its value hidden, for the history of a variable that has since become a secret. The old value may still
+    /// be in use or hint at the current one.
+    /// </summary>
     public ExtraVar Concealed => Deleted || IsSecret ? this : this with { Value = default, Sealed = Nothing };
 }

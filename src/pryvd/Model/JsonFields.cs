@@ -2,10 +2,12 @@ using System.Text.Json;
 
 namespace Pryvd.Model;
 
-/// <summary>What the values of settings that are objects have in common. What is accepted may change only behind a newer cluster version.</summary>
+/// <summary>
+/// Shared validation for settings whose values are JSON objects. The accepted values may change only with a new cluster version.
+/// </summary>
 internal static class JsonFields
 {
-    /// <summary>Of a command, with the program.</summary>
+    /// <summary>Maximum number of arguments of a command, including the executable.</summary>
     public const int MaxWords = 32;
 
     private const int MaxText = 1_000;
@@ -13,9 +15,12 @@ internal static class JsonFields
     public static string? KeysProblem(JsonElement item, string[] known)
     {
         var names = item.EnumerateObject().Select(field => field.Name).ToList();
-        return names.FirstOrDefault(name => !known.Contains(name)) is { } unknown
-            ? $"has the key '{Clip.To(unknown, 32)}', which is none of {string.Join(", ", known)}"
-            : names.Distinct().Count() < names.Count ? "has a key twice" : null;
+        if (names.FirstOrDefault(name => !known.Contains(name)) is { } unknown)
+        {
+            return $"has the key '{Clip.To(unknown, 32)}', which is none of {string.Join(", ", known)}";
+        }
+
+        return names.Distinct().Count() < names.Count ? "has a key twice" : null;
     }
 
     public static bool IsCommand(JsonElement command) =>
@@ -26,7 +31,7 @@ internal static class JsonFields
     public static bool IsUrl(string text) =>
         text.StartsWith("http://", StringComparison.Ordinal) || text.StartsWith("https://", StringComparison.Ordinal);
 
-    /// <summary>Whether the field is a text of a sensible length without control characters.</summary>
+    /// <summary>Returns true if the field is a non-empty string within the length limit and without control characters.</summary>
     public static bool IsText(JsonElement item, string name) =>
         item.GetProperty(name) is { ValueKind: JsonValueKind.String } field && field.GetString()! is { Length: > 0 and <= MaxText } text && !text.Any(char.IsControl);
 

@@ -1,20 +1,25 @@
 namespace Pryvd.Model;
 
-/// <summary>Where the lines of instances and daemons are collected (V3), and how many: the variables <c>pryvd.logs.*</c> of the cluster.</summary>
+/// <summary>
+/// Where the logs of instances and daemons are collected, and how much is kept (V3): the cluster variables <c>pryvd.logs.*</c>.
+/// </summary>
 public static class LogSettings
 {
     public const string Prefix = Settings.Prefix + "logs.";
 
-    /// <summary>The datacenter that takes the lines of datacenters without a collector. Unset, no line leaves its own.</summary>
+    /// <summary>
+    /// Names the datacenter that receives the logs of datacenters without a collector. If unset, logs never leave their
+    /// datacenter.
+    /// </summary>
     public const string SendToKey = Prefix + "send_to";
 
-    /// <summary>The version of the cluster from which on there are these settings.</summary>
+    /// <summary>The cluster version that introduced these settings.</summary>
     public const uint Since = 2;
 
-    /// <summary>Null where it is not set.</summary>
+    /// <summary>Returns the value of <see cref="SendToKey"/>, or null if it is not set.</summary>
     public static string? SendTo(VarTable vars) => vars.Find(new VarName(VarScope.Cluster, SendToKey)) is { IsSecret: false } item ? ExtraVar.Bare(item.Json) : null;
 
-    /// <summary>What is wrong with a value of <see cref="SendToKey"/>, or null.</summary>
+    /// <summary>Returns an error message, or null if the value is valid for <see cref="SendToKey"/>.</summary>
     public static string? Problem(string json) => json.StartsWith('"') && Names.IsName(ExtraVar.Bare(json))
         ? null
         : $"{SendToKey} must be the name of a datacenter: letters, digits and ._-";

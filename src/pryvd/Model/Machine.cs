@@ -1,17 +1,17 @@
 namespace Pryvd.Model;
 
-/// <summary>A machine that a source lists, or listed once.</summary>
-/// <param name="Name">Under which it joins as a node.</param>
-/// <param name="Address">For people; empty when the source does not say.</param>
-/// <param name="Tags">What the source says of it. A node gets them when it is commissioned.</param>
-/// <param name="MissingMs">When the source ceased to list it, milliseconds since 1970-01-01 UTC; 0 while it is listed.</param>
+/// <summary>A machine that a source lists or has listed.</summary>
+/// <param name="Name">The node name under which the machine joins.</param>
+/// <param name="Address">For display only. Empty if the source gives none.</param>
+/// <param name="Tags">Tags from the source, which the node gets when it is commissioned.</param>
+/// <param name="MissingMs">When the source stopped listing the machine, in Unix milliseconds, or 0 while it is listed.</param>
 public sealed record Machine(string Name, string Address, TagSet Tags, long MissingMs = 0)
 {
     public const int MaxAddress = 300;
 
     public bool IsMissing => MissingMs > 0;
 
-    /// <summary>What is wrong with it, or null.</summary>
+    /// <summary>Returns an error message, or null if the machine is valid.</summary>
     public string? Problem()
     {
         if (!Names.IsName(Name))

@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 
 namespace Pryvd.Model;
 
-/// <summary>What is known from one source of machines.</summary>
-/// <param name="Name">That of its setting, without the prefix.</param>
-/// <param name="Problem">Why it could not be read the last time, or not all of it; empty when it could.</param>
-/// <param name="Machines">By name.</param>
+/// <summary>The last known contents of one source of machines.</summary>
+/// <param name="Name">The key of the source's setting, without the prefix.</param>
+/// <param name="Problem">Why the last read failed fully or partly, or empty if it succeeded.</param>
+/// <param name="Machines">The machines by name.</param>
 public sealed record MachineSource(string Name, string Problem, ImmutableSortedDictionary<string, Machine> Machines)
 {
     public const int MaxMachines = 5_000;

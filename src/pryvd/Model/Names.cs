@@ -1,21 +1,21 @@
 namespace Pryvd.Model;
 
-/// <summary>Which names and keys are valid: ASCII only, so that they sort and compare the same everywhere.</summary>
+/// <summary>Validates names and keys. Only ASCII is allowed, so that they sort and compare identically everywhere.</summary>
 public static class Names
 {
     public const int MaxName = 128;
 
     public const int MaxKey = 256;
 
-    /// <summary>Letters, digits, <c>.</c>, <c>_</c> and <c>-</c>, at most 128.</summary>
+    /// <summary>A name has up to 128 letters, digits, <c>.</c>, <c>_</c> and <c>-</c>.</summary>
     public static bool IsName(string text) =>
         text.Length is > 0 and <= MaxName && text.AsSpan().IndexOfAnyExcept(Characters.Name) < 0;
 
-    /// <summary>As a name, and <c>/</c>, at most 256.</summary>
+    /// <summary>A key has up to 256 characters: those allowed in a name, and <c>/</c>.</summary>
     public static bool IsKey(string text) =>
         text.Length is > 0 and <= MaxKey && text.AsSpan().IndexOfAnyExcept(Characters.Key) < 0;
 
-    /// <summary>Hexadecimal digits, as serial numbers and request ids are written.</summary>
+    /// <summary>Checks for hexadecimal digits, as used in serial numbers and request ids.</summary>
     public static bool IsHex(string text, int minimum, int maximum) =>
         text.Length >= minimum && text.Length <= maximum && text.AsSpan().IndexOfAnyExcept(Characters.Hex) < 0;
 

@@ -1,21 +1,21 @@
 namespace Pryvd.Model;
 
-/// <summary>"Did you mean": the known word that is fewest edits away.</summary>
+/// <summary>Finds the known word with the smallest edit distance, for "Did you mean" hints.</summary>
 internal static class Nearest
 {
     private const int MostEdits = 3;
 
-    /// <summary>A question to append to a message; empty when nothing is near enough.</summary>
+    /// <summary>Returns a question to append to a message, or an empty string if no word is close enough.</summary>
     public static string Hint(string word, IEnumerable<string> known) => To(word, known) is { } near ? $" Did you mean '{near}'?" : "";
 
-    /// <summary>Null when nothing is near enough.</summary>
+    /// <summary>Returns null if no word is close enough.</summary>
     public static string? To(string word, IEnumerable<string> known)
     {
         var best = known.Select(candidate => (candidate, edits: Edits(word, candidate))).DefaultIfEmpty().MinBy(pair => pair.edits);
         return best.candidate is not null && best.edits <= Math.Min(MostEdits, (word.Length + 1) / 3) ? best.candidate : null;
     }
 
-    // Levenshtein's distance, in which two letters that changed places are one edit.
+    // Levenshtein distance, with a swap of two adjacent characters counted as one edit.
     internal static int Edits(string from, string to)
     {
         var edits = new int[from.Length + 1, to.Length + 1];

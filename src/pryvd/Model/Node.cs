@@ -3,7 +3,7 @@ using Pryv.Consensus;
 
 namespace Pryvd.Model;
 
-/// <summary>One machine with one daemon, as the cluster remembers it.</summary>
+/// <summary>The cluster's record of one machine that runs a daemon.</summary>
 public sealed record Node
 {
     /// <summary>How many transitions are kept for each node.</summary>
@@ -16,21 +16,23 @@ public sealed record Node
     /// <summary>host:port of the peer port.</summary>
     public required string Address { get; init; }
 
-    /// <summary>Where others reach it: the address without port.</summary>
+    /// <summary>The host part of the address, without the port.</summary>
     public string Host => Address[..Address.LastIndexOf(':')].Trim('[', ']');
 
-    /// <summary>None for an observer.</summary>
+    /// <summary>The Raft member id, or none for an observer.</summary>
     public required MemberId Member { get; init; }
 
-    /// <summary>The member as records and rows write it; empty for an observer.</summary>
+    /// <summary>The member id as stored in records and rows, or empty for an observer.</summary>
     public string MemberText => Member.IsNone ? "" : Member.ToString();
 
     public required NodeState State { get; init; }
 
-    /// <summary>What it was before it fell silent, while it is unreachable or dead: as which it comes back. Else null.</summary>
+    /// <summary>
+    /// While the node is unreachable or dead, the state that it had before, which determines its state on return. Otherwise null.
+    /// </summary>
     public NodeState? Before { get; init; }
 
-    /// <summary>It gets no new instances, whatever its state; those that it has stay.</summary>
+    /// <summary>A cordoned node gets no new instances in any state, but keeps those that it has.</summary>
     public bool Cordoned { get; init; }
 
     public required NodeRole Role { get; init; }
@@ -39,10 +41,10 @@ public sealed record Node
 
     public required string Group { get; init; }
 
-    /// <summary>Tags that the cluster gave it, remembered with its name.</summary>
+    /// <summary>Tags that the cluster assigned to the node's name.</summary>
     public required TagSet Tags { get; init; }
 
-    /// <summary>Tags that the node says of itself; those given by the cluster win.</summary>
+    /// <summary>Tags that the node reports. Tags assigned by the cluster take precedence.</summary>
     public required TagSet ReportedTags { get; init; }
 
     /// <summary>Empty before command set 5, when nodes reported their warnings as tags.</summary>
@@ -52,42 +54,50 @@ public sealed record Node
 
     public required string Version { get; init; }
 
-    /// <summary>The highest version of the command set that its build knows.</summary>
+    /// <summary>The highest version of the command set that the node's build supports.</summary>
     public required uint CommandVersion { get; init; }
 
     public required Certificate Certificate { get; init; }
 
-    /// <summary>SubjectPublicKeyInfo of the key that secrets for this node are sealed to.</summary>
+    /// <summary>SubjectPublicKeyInfo of the key with which secrets for this node are encrypted.</summary>
     public required ByteString SealingKey { get; init; }
 
-    /// <summary>What keeps it from working as it should, by its own word; null for nothing.</summary>
+    /// <summary>The impairment that the node reports, such as a full disk, or null.</summary>
     public NodeTrouble? Trouble { get; init; }
 
-    /// <summary>The last time that it came back with an older copy of its disk; null for never.</summary>
+    /// <summary>The last time that the node returned with an outdated copy of its disk, or null if it never did.</summary>
     public OldDisk? OldDisk { get; init; }
 
     /// <summary>
-    /// Whether people may be told how to do without it for good. What it has is whole as long as only its disk is full or slow, and would be lost by that.
+    /// Whether messages may advise operators to give the node up permanently. If only its disk is full or slow, its data is
+    /// intact and would be lost by following that advice.
     /// </summary>
     public bool MayBeGivenUp => Trouble is null;
 
-    /// <summary>How many transitions it has made; the newest has this number.</summary>
+    /// <summary>Number of state transitions so far, which is also the number of the newest one.</summary>
     public required long Transitions { get; init; }
 
-    /// <summary>Index of the command that changed it last.</summary>
+    /// <summary>Index of the command that last changed this record.</summary>
     public required LogIndex Changed { get; init; }
 
-    /// <summary>Whether the cluster hears nothing of it, so that nobody knows what runs there.</summary>
+    /// <summary>True if the node does not report, so that the state of its instances is unknown.</summary>
     public bool IsSilent => State is NodeState.Unreachable or NodeState.Dead;
 
-    /// <summary>The node in another state. One that falls silent keeps in mind what it was.</summary>
-    public Node To(NodeState state) => this with
+    /// <summary>Returns the node in another state. A node that becomes unresponsive remembers its previous state.</summary>
+    public Node To(NodeState state)
     {
-        State = state,
-        Before = state is not (NodeState.Unreachable or NodeState.Dead) ? null : IsSilent ? Before : State,
-    };
+        NodeState? previous = null;
+        if (state is NodeState.Unreachable or NodeState.Dead)
+        {
+            previous = IsSilent ? Before : State;
+        }
 
-    /// <summary>What a node that was silent is when it is heard again: what it was being drained or taken out for still holds.</summary>
+        return this with { State = state, Before = previous };
+    }
+
+    /// <summary>
+    /// The state that an unresponsive node gets when it reports again. Draining, decommissioning and maintenance continue.
+    /// </summary>
     public NodeState Returning => Before is { } before and (NodeState.Draining or NodeState.Decommissioning or NodeState.Maintenance) ? before : NodeState.Ready;
 
     public bool IsGone => State == NodeState.Decommissioned;
@@ -95,23 +105,24 @@ public sealed record Node
     public TagSet EffectiveTags => ReportedTags.With(Tags);
 }
 
-/// <summary>An older copy of a node's disk took the place of the disk (M14).</summary>
-/// <param name="Ms">Until when its homes were in use, in the cluster's time. The disk notes that with each round of a standby, so it has all that an older one has.</param>
-/// <param name="SinceMs">When the node came back with it, in the cluster's time.</param>
-/// <param name="Since">The same as an index.</param>
+/// <summary>Records that a node's disk was replaced by an older copy (M14).</summary>
+/// <param name="Ms">Cluster time until which the homes on the copy were in use. The disk records this time with every standby
+/// round, so it has everything that an older standby has.</param>
+/// <param name="SinceMs">Cluster time at which the node returned with the copy.</param>
+/// <param name="Since">Log index at which the node returned with the copy.</param>
 public sealed record OldDisk(long Ms, long SinceMs, LogIndex Since)
 {
-    /// <summary>By how much two nodes may differ on the cluster's time.</summary>
+    /// <summary>Maximum difference between the cluster time on two nodes.</summary>
     private const long SlackMs = 1_000;
 
-    /// <summary>Whether a copy of a home that was made then is newer than what the disk has.</summary>
+    /// <summary>Returns true if a copy of a home taken at the given time is newer than the data on the disk.</summary>
     public bool IsBefore(long momentMs) => momentMs > Ms + SlackMs;
 
-    /// <summary>Whether the disk may be from before something that happened then.</summary>
+    /// <summary>Returns true if the disk may predate a change made at the given time.</summary>
     public bool MayLack(long momentMs) => momentMs > Ms - SlackMs;
 }
 
-/// <summary>What a node is meant to be in Raft; <see cref="Auto"/> leaves it to the leader.</summary>
+/// <summary>The intended Raft role of a node. With <see cref="Auto"/>, the leader chooses.</summary>
 public enum NodeRole
 {
     Auto,
@@ -120,7 +131,7 @@ public enum NodeRole
     Witness,
 }
 
-/// <summary>Where a node stands in its life (M6); which steps are valid is in <see cref="NodeLifecycle"/>.</summary>
+/// <summary>The lifecycle state of a node (M6). <see cref="NodeLifecycle"/> defines the valid transitions.</summary>
 public enum NodeState
 {
     Discovered,

@@ -1,18 +1,20 @@
 namespace Pryvd.Model;
 
-/// <summary>What an operator does with a node, as the API and commands write it.</summary>
+/// <summary>Names of operator actions on a node, as used in the API and in commands.</summary>
 public static class NodeActions
 {
-    /// <summary>It gets no new instances; those that it has stay.</summary>
+    /// <summary>The node gets no new instances, but keeps those that it has.</summary>
     public const string Cordon = "cordon";
 
-    /// <summary>As cordoned, and what may run elsewhere goes there.</summary>
+    /// <summary>Cordons the node and moves away the instances that may run elsewhere.</summary>
     public const string Drain = "drain";
 
-    /// <summary>As cordoned; its instances stay its own, and it may be off without being called silent.</summary>
+    /// <summary>
+    /// Cordons the node and keeps its instances assigned to it. It may be switched off without being declared unreachable.
+    /// </summary>
     public const string Maintenance = "maintenance";
 
-    /// <summary>None of these any more.</summary>
+    /// <summary>Undoes cordon, drain and maintenance.</summary>
     public const string Restore = "restore";
 
     public static readonly IReadOnlyList<string> All = [Cordon, Drain, Maintenance, Restore];

@@ -4,8 +4,8 @@ using static Pryvd.Model.NodeState;
 namespace Pryvd.Model;
 
 /// <summary>
-/// The table of valid steps in a node's life (M6). Every state but the last leads back to <c>commissioning</c>, because
-/// a node that lost its disk comes back under its old name. What is running is taken down by way of <c>decommissioning</c>.
+/// The valid state transitions of a node (M6). Every state except the last can return to <c>commissioning</c>, because a node
+/// that lost its disk rejoins under its old name. A running node is removed via <c>decommissioning</c>.
 /// </summary>
 public static class NodeLifecycle
 {
@@ -27,8 +27,8 @@ public static class NodeLifecycle
     public static IReadOnlyList<NodeState> After(NodeState from) => Steps[from];
 }
 
-/// <summary>One step in a node's life, with who took it and why (M6).</summary>
-/// <param name="Number">Counts the transitions of one node from 1.</param>
-/// <param name="From">Null for the first.</param>
+/// <summary>One state transition of a node, with its actor and cause (M6).</summary>
+/// <param name="Number">Sequence number among the node's transitions, starting at 1.</param>
+/// <param name="From">Null for the first transition.</param>
 public sealed record NodeTransition(
     NodeId Node, long Number, NodeState? From, NodeState To, string Cause, Actor Actor, long TimeMs, LogIndex Index);

@@ -3,7 +3,7 @@ using Pryv.Consensus;
 
 namespace Pryvd.Model;
 
-/// <summary>All nodes by id, and those that are not gone by name. A name belongs to one node at a time.</summary>
+/// <summary>All nodes by id, and the active (not decommissioned) ones by name. A name belongs to one node at a time.</summary>
 public sealed record NodeTable
 {
     public static readonly NodeTable Empty = new();
@@ -13,24 +13,24 @@ public sealed record NodeTable
     private ImmutableSortedDictionary<string, NodeId> ByName { get; init; } =
         ImmutableSortedDictionary.Create<string, NodeId>(StringComparer.Ordinal);
 
-    /// <summary>How many nodes are not gone.</summary>
+    /// <summary>Number of active nodes.</summary>
     public int Count => ByName.Count;
 
     public int GoneCount => ById.Count - ByName.Count;
 
-    /// <summary>The nodes that are not gone, in the order of their names.</summary>
+    /// <summary>The nodes that are not decommissioned, sorted by name.</summary>
     public IEnumerable<Node> Living => ByName.Values.Select(id => ById[id]);
 
-    /// <summary>The decommissioned nodes that are remembered, the newest first.</summary>
+    /// <summary>The decommissioned nodes that are still recorded, newest first.</summary>
     public IEnumerable<Node> Gone =>
         ById.Values.Where(node => node.IsGone).OrderByDescending(node => node.Changed).ThenBy(node => node.Id.Value, StringComparer.Ordinal);
 
     public Node? Find(NodeId id) => ById.GetValueOrDefault(id);
 
-    /// <summary>The node that holds the name now.</summary>
+    /// <summary>Returns the node that currently has the name, or null.</summary>
     public Node? FindLiving(string name) => ByName.TryGetValue(name, out var id) ? ById[id] : null;
 
-    /// <summary>By name or id; of the gone ones that had the name, the newest.</summary>
+    /// <summary>Finds a node by name or id. If only decommissioned nodes had the name, returns the newest of them.</summary>
     public Node? Find(string nameOrId) =>
         FindLiving(nameOrId) ?? Find(new NodeId(nameOrId)) ?? Gone.FirstOrDefault(node => node.Name == nameOrId);
 

@@ -1,28 +1,28 @@
 namespace Pryvd.Model;
 
-/// <summary>What keeps a node from working as it should, by its own word.</summary>
-/// <param name="Kind">Counts for the leader and for alerts.</param>
-/// <param name="Text">A whole sentence or more, for people.</param>
+/// <summary>An impairment that a node reports about itself.</summary>
+/// <param name="Kind">The code on which the leader and alerts act.</param>
+/// <param name="Text">One or more complete sentences for operators.</param>
 public sealed record NodeTrouble(TroubleKind Kind, string Text)
 {
-    /// <summary>What is longer is cut.</summary>
+    /// <summary>Longer text is truncated.</summary>
     public const int MaxText = 1_000;
 
-    /// <summary>Whether it can lead only as long as nobody else can.</summary>
+    /// <summary>True if the node should lead only while no other node can.</summary>
     public bool KeepsFromLeading => Kind is TroubleKind.DiskFull or TroubleKind.DiskSlow;
 }
 
-/// <summary>Records have the names in lower case with underscores.</summary>
+/// <summary>The kinds of node impairment. Records store the names in snake case.</summary>
 public enum TroubleKind
 {
     None,
 
-    /// <summary>It will be full soon.</summary>
+    /// <summary>The disk will be full soon.</summary>
     DiskFilling,
 
-    /// <summary>The daemon goes on with its reserve.</summary>
+    /// <summary>The disk is full, and the daemon continues on its reserved space.</summary>
     DiskFull,
 
-    /// <summary>A flush takes so long that every write waits for it.</summary>
+    /// <summary>Disk flushes are so slow that they delay every write.</summary>
     DiskSlow,
 }

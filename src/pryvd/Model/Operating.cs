@@ -1,8 +1,9 @@
 namespace Pryvd.Model;
 
 /// <summary>
-/// Whether people on a node may change the cluster and see its secrets. They may, unless it only observes and the cluster gave it the tag
-/// <c>operate=no</c>. Every other node may come to vote, and one that votes holds the keys to everything.
+/// Decides whether clients on a node may change the cluster and read its secrets. They may, unless the node is an observer to
+/// which the cluster assigned the tag <c>operate=no</c>. Any other node may become a voter, and voters have all of the cluster's
+/// keys.
 /// </summary>
 public static class Operating
 {
@@ -10,15 +11,15 @@ public static class Operating
     private const string Yes = "yes";
     private const string No = "no";
 
-    /// <summary>What the node says of itself does not count.</summary>
+    /// <summary>Only tags assigned by the cluster count, not those that the node reports.</summary>
     public static bool MayOperate(this Node node) => node.Role != NodeRole.Observer || node.Tags.Items.GetValueOrDefault(Key) != No;
 
-    /// <summary>Why people on a node that may not operate are refused.</summary>
-    public static string OnlyLooks(this Node node) => $"Node {node.Name} has the tag operate=no: people there can look, but neither change the cluster nor see its secrets. Use another node.";
+    /// <summary>The error message for clients on a read-only node.</summary>
+    public static string OnlyLooks(this Node node) => $"Node {node.Name} has the tag operate=no, so it is read-only: clients there cannot change the cluster or read its secrets. Use another node.";
 
-    /// <summary>What is wrong with the tag where it is given, or null.</summary>
-    /// <param name="tags">Those that the node is to get.</param>
-    /// <param name="node">Null for one that has not joined yet.</param>
+    /// <summary>Returns an error message if the operate tag is invalid for the node, otherwise null.</summary>
+    /// <param name="tags">The tags to assign.</param>
+    /// <param name="node">Null if the node has not joined yet.</param>
     public static string? Problem(IEnumerable<KeyValuePair<string, string>> tags, Node? node) => tags.FirstOrDefault(tag => tag.Key == Key).Value switch
     {
         null or Yes => null,

@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace Pryvd.Model;
 
-/// <summary>Times, sizes and processor shares as people write them.</summary>
+/// <summary>Parses and formats human-readable durations, sizes and CPU shares.</summary>
 internal static class Quantities
 {
-    /// <summary>For the JSON Schema. It accepts the same as <see cref="TryMilliseconds"/>.</summary>
+    /// <summary>Pattern for the JSON Schema. It accepts the same values as <see cref="TryMilliseconds"/>.</summary>
     public const string TimePattern = "^[0-9]{1,9}(ms|s|m|h|d)$";
 
     public const string SizePattern = "^[0-9]{1,9}(B|KiB|MiB|GiB|TiB)$";
@@ -16,7 +16,10 @@ internal static class Quantities
 
     private static readonly (string Unit, long Factor)[] Sizes = [("TiB", 1L << 40), ("GiB", 1L << 30), ("MiB", 1L << 20), ("KiB", 1L << 10), ("B", 1)];
 
-    /// <summary>500ms, 10s, 5m, 24h or 7d. A value that does not fit an int is the largest int, which every bound refuses.</summary>
+    /// <summary>
+    /// Parses a duration such as 500ms, 10s, 5m, 24h or 7d. A value too large for an int becomes int.MaxValue, which every range
+    /// check rejects.
+    /// </summary>
     public static bool TryMilliseconds(string text, out int milliseconds)
     {
         var isTime = TryParse(text, Times, out var value);
@@ -24,23 +27,23 @@ internal static class Quantities
         return isTime;
     }
 
-    /// <summary>4096B, 64KiB, 256MiB, 2GiB or 1TiB.</summary>
+    /// <summary>Parses a size such as 4096B, 64KiB, 256MiB, 2GiB or 1TiB.</summary>
     public static bool TryBytes(string text, out long bytes) => TryParse(text, Sizes, out bytes);
 
-    /// <summary>A size for people, such as <c>3.4 GiB</c>.</summary>
+    /// <summary>Formats a rounded size for display, such as <c>3.4 GiB</c>.</summary>
     public static string Show(long bytes)
     {
         var (unit, factor) = Array.Find(Sizes, size => bytes >= size.Factor) is { Unit: not null } fitting ? fitting : ("B", 1);
         return string.Create(CultureInfo.InvariantCulture, $"{bytes / (double)factor:0.#} {unit}");
     }
 
-    /// <summary>The same time in its largest unit, exactly: 90s, 5m.</summary>
+    /// <summary>Formats a duration in the largest unit that represents it exactly, such as 90s or 5m.</summary>
     public static string Time(int milliseconds) => milliseconds == 0 ? "0s" : Exact(milliseconds, Times);
 
-    /// <summary>The same size in its largest unit, exactly: 1536MiB, 2GiB.</summary>
+    /// <summary>Formats a size in the largest unit that represents it exactly, such as 1536MiB or 2GiB.</summary>
     public static string Size(long bytes) => bytes == 0 ? "0B" : Exact(bytes, Sizes);
 
-    /// <summary>Cores (2, 0.5) or thousandths of one (500m).</summary>
+    /// <summary>Parses cores (2, 0.5) or millicores (500m).</summary>
     public static bool TryCpuMillis(string text, out int millis)
     {
         millis = 0;

@@ -2,7 +2,9 @@ using Pryv.Consensus;
 
 namespace Pryvd.Model;
 
-/// <summary>Identifies a request across retries: 32 hexadecimal digits, and the applied index when it was made.</summary>
+/// <summary>
+/// Identifies a request across retries: 32 hexadecimal digits, and the applied index at the time of its creation.
+/// </summary>
 public readonly record struct RequestId(string Digits, LogIndex MadeAt) : IComparable<RequestId>
 {
     public const int Length = 32;
@@ -11,7 +13,7 @@ public readonly record struct RequestId(string Digits, LogIndex MadeAt) : ICompa
 
     public bool IsValid => Names.IsHex(Digits, Length, Length) && MadeAt >= LogIndex.Zero;
 
-    /// <summary>Reads the form that <see cref="ToString"/> writes, as the API gives it out.</summary>
+    /// <summary>Parses the format of <see cref="ToString"/>, which the API also uses.</summary>
     public static bool TryParse(string text, out RequestId id)
     {
         id = new RequestId("", LogIndex.Zero);
@@ -25,13 +27,13 @@ public readonly record struct RequestId(string Digits, LogIndex MadeAt) : ICompa
         return id.IsValid;
     }
 
-    /// <summary>By when they were made, and as their digits sort as text.</summary>
+    /// <summary>Orders by creation index, then ordinally by the digits.</summary>
     public int CompareTo(RequestId other)
     {
         var made = MadeAt.CompareTo(other.MadeAt);
         return made != 0 ? made : string.CompareOrdinal(Digits, other.Digits);
     }
 
-    /// <summary>32 digits, a dash and the index.</summary>
+    /// <summary>Formats the id as 32 digits, a dash and the index.</summary>
     public override string ToString() => $"{Digits}-{MadeAt}";
 }

@@ -1,8 +1,8 @@
 namespace Pryvd.Model;
 
-/// <summary>Reasons that are told within other sentences. Some are sentences themselves.</summary>
+/// <summary>Helps to embed reasons in messages. Some reasons are already complete sentences.</summary>
 internal static class Sentence
 {
-    /// <summary>With one full stop at its end.</summary>
+    /// <summary>Appends a period unless the text already ends with one.</summary>
     public static string Of(string text) => text.EndsWith('.') ? text : text + ".";
 }

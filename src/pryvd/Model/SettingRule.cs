@@ -6,8 +6,8 @@ using Pryvd.Model.Receivers;
 namespace Pryvd.Model;
 
 /// <summary>
-/// One setting: its key, its default and what it may be. A rule may change only behind a newer cluster version, or nodes
-/// of two versions would accept different commands.
+/// Defines one setting: its key, default and valid range. A rule may change only with a new cluster version, or nodes of
+/// different versions would accept different commands.
 /// </summary>
 public sealed record SettingRule(string Key, long Default, long Minimum, long Maximum, bool OddOnly = false)
 {
@@ -19,7 +19,10 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
 
     public static readonly SettingRule Members = new("pryvd.members", 9, 3, 9);
 
-    /// <summary>Unset, it follows the election timeout (<see cref="Settings.HeartbeatMs"/>); its default is the least that it follows to.</summary>
+    /// <summary>
+    /// If unset, the value is derived from the election timeout (<see cref="Settings.HeartbeatMs"/>). The default given here is
+    /// the lower bound of that derived value.
+    /// </summary>
     public static readonly SettingRule HeartbeatMs = new("pryvd.raft.heartbeat_ms", 50, 10, 5_000) { DefaultText = "a third of pryvd.raft.election_ms, from 50 to 100" };
 
     public static readonly SettingRule ElectionMs = new("pryvd.raft.election_ms", 300, 100, 60_000);
@@ -36,49 +39,59 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
 
     public static readonly SettingRule ComponentVersions = new("pryvd.component.max_versions", 10, 2, 100) { Since = 2 };
 
-    /// <summary>For how long a deleted component can be brought back with its data.</summary>
+    /// <summary>How long a deleted component can be restored with its data.</summary>
     public static readonly SettingRule DeletedHours = new("pryvd.component.deleted_hours", 168, 1, 87_600) { Since = 4 };
 
-    /// <summary>For how long a node that comes back keeps the data of instances that went on elsewhere without it; 0 for ever.</summary>
+    /// <summary>
+    /// How long a returning node keeps the data of instances that continued elsewhere without it, or 0 to keep it forever.
+    /// </summary>
     public static readonly SettingRule LeftDataHours = new("pryvd.left_data_hours", 720, 0, 87_600) { Since = 4 };
 
-    /// <summary>Nodes that were dead for so long are retired; 0 for none.</summary>
+    /// <summary>Nodes that have been dead for this long are retired. 0 disables this.</summary>
     public static readonly SettingRule RetireAfterMinutes = new("pryvd.retire_after_minutes", 0, 0, 525_600) { Since = 2 };
 
-    /// <summary>Users that leave nodes which are short of resources; 0 for none. As many jobs are kept as the most.</summary>
+    /// <summary>
+    /// Hourly limit for moving users off nodes that are short of resources. 0 disables this. The maximum equals the number of
+    /// jobs that are retained.
+    /// </summary>
     public static readonly SettingRule UserMovesPerHour = new("pryvd.users.moves_per_hour", 0, 0, 100) { Since = 2 };
 
-    /// <summary>The same for instances.</summary>
+    /// <summary>Hourly limit for moving instances off nodes that are short of resources. 0 disables this.</summary>
     public static readonly SettingRule InstanceMovesPerHour = new("pryvd.instances.moves_per_hour", 0, 0, 100) { Since = 2 };
 
-    /// <summary>Bounds of what a node with the duty 'logs' keeps.</summary>
+    /// <summary>Size and age limits for the logs that a node with the duty 'logs' stores.</summary>
     public static readonly SettingRule LogsMaxSizeMb = new(LogSettings.Prefix + "max_size_mb", 1_024, 1, 100_000_000) { Since = LogSettings.Since };
 
     public static readonly SettingRule LogsMaxAgeHours = new(LogSettings.Prefix + "max_age_hours", 336, 1, 87_600) { Since = LogSettings.Since };
 
-    /// <summary>How long the programs of an instance stand still at most, while a copy of their files is finished.</summary>
+    /// <summary>Maximum time for which an instance's processes are paused while a copy of their files is completed.</summary>
     public static readonly SettingRule HoldMs = new("pryvd.hold_ms", 1_000, 10, 60_000) { Since = 4 };
 
-    /// <summary>How often a whole copy of each home is brought to another node, where its component does not say it; 0 for never.</summary>
+    /// <summary>
+    /// How often each home is copied to a standby node, unless its component specifies otherwise. 0 means never.
+    /// </summary>
     public static readonly SettingRule Standby = new("pryvd.standby", 0, 0, Standbys.MostMs) { Since = 4, IsTime = true };
 
-    /// <summary>For how long a node is silent before instances with <c>home: standby</c> go on elsewhere, without what they wrote last.</summary>
+    /// <summary>
+    /// How long a node must be unresponsive before instances with <c>home: standby</c> fail over, losing their latest writes.
+    /// </summary>
     public static readonly SettingRule StandbyAfter = new("pryvd.standby.after", 120_000, 0, Standbys.MostMs) { Since = 4, IsTime = true };
 
     public static readonly IReadOnlyList<SettingRule> All =
         [EventsMaxCount, EventsMaxAgeHours, Voters, Members, HeartbeatMs, ElectionMs, HistoryMaxVersions, DeadTimeoutMs, PortsFirst, PortsLast, FailoverParallel, ComponentVersions, DeletedHours, LeftDataHours, RetireAfterMinutes, UserMovesPerHour, InstanceMovesPerHour, LogsMaxSizeMb, LogsMaxAgeHours, Standby, StandbyAfter, HoldMs];
 
-    /// <summary>The version of the cluster from which on there is this setting.</summary>
+    /// <summary>The cluster version that introduced this setting.</summary>
     public uint Since { get; private init; } = 1;
 
-    /// <summary>Whether it is written with its unit, such as 5m. It is kept in milliseconds.</summary>
+    /// <summary>True if the value is a duration written with a unit, such as 5m. It is represented in milliseconds.</summary>
     private bool IsTime { get; init; }
 
-    /// <summary>What is said of a default that is no number.</summary>
+    /// <summary>Describes a default that is not a fixed number.</summary>
     private string? DefaultText { get; init; }
 
-    /// <summary>What is wrong with a write to a key of this kind, or null.</summary>
-    /// <param name="clusterVersion">Its words are kept with the reply, so they may not name what older nodes do not know.</param>
+    /// <summary>Returns an error message if a write to a setting is invalid, otherwise null.</summary>
+    /// <param name="clusterVersion">The message is stored with the replicated reply, so it must not mention settings that older
+    /// nodes do not know.</param>
     public static string? Problem(VarName name, string json, bool secret, uint clusterVersion)
     {
         var isOfBackups = clusterVersion >= BackupSettings.Since && BackupSettings.IsKey(name.Key);
@@ -89,7 +102,7 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
 
         if (secret && name.Scope == VarScope.Cluster && clusterVersion >= ReceiverSetting.Since && ReceiverSetting.IsKey(name.Key))
         {
-            // Whoever sealed it has looked at it before.
+            // The value was validated before it was encrypted.
             return null;
         }
 
@@ -125,26 +138,62 @@ public sealed record SettingRule(string Key, long Default, long Minimum, long Ma
             : $"there is no setting {name.Key}; settings are {string.Join(", ", known.Select(other => other.Key))}{(hasSources ? $", {SourceSetting.Prefix}NAME, {(clusterVersion >= ReceiverSetting.Since ? $"{ReceiverSetting.Prefix}NAME, " : "")}{LogSettings.SendToKey} and {BackupSettings.Prefix}*" : "")}";
     }
 
-    /// <summary>As <see cref="Since"/>, for the key of any variable.</summary>
-    public static uint SinceOf(string key) =>
-        !key.StartsWith(Settings.Prefix, StringComparison.Ordinal) ? 1
-        : SourceSetting.IsKey(key) ? SourceSetting.Since
-        : ReceiverSetting.IsKey(key) ? ReceiverSetting.Since
-        : key == Silence.Key ? Silence.Since
-        : BackupSettings.IsKey(key) ? BackupSettings.Since
-        : key == LogSettings.SendToKey ? LogSettings.Since
-        : All.FirstOrDefault(rule => rule.Key == key)?.Since ?? 1;
+    /// <summary>Returns the cluster version that introduced a setting, or 1 for any other variable.</summary>
+    public static uint SinceOf(string key)
+    {
+        if (!key.StartsWith(Settings.Prefix, StringComparison.Ordinal))
+        {
+            return 1;
+        }
+
+        if (SourceSetting.IsKey(key))
+        {
+            return SourceSetting.Since;
+        }
+
+        if (ReceiverSetting.IsKey(key))
+        {
+            return ReceiverSetting.Since;
+        }
+
+        if (key == Silence.Key)
+        {
+            return Silence.Since;
+        }
+
+        if (BackupSettings.IsKey(key))
+        {
+            return BackupSettings.Since;
+        }
+
+        if (key == LogSettings.SendToKey)
+        {
+            return LogSettings.Since;
+        }
+
+        return All.FirstOrDefault(rule => rule.Key == key)?.Since ?? 1;
+    }
 
     public long Read(VarTable vars) => Find(vars) ?? Default;
 
-    /// <summary>What it was set to; null where it was not.</summary>
+    /// <summary>Returns the configured value, or null if the setting is not set.</summary>
     public long? Find(VarTable vars) =>
         vars.Find(new VarName(VarScope.Cluster, Key)) is { } set && TryParse(set.Json, out var value) ? value : null;
 
-    private string? Problem(string json) => TryParse(json, out _)
-        ? null
-        : IsTime ? $"{Key} must be a time with its unit, from {Quantities.Time((int)Minimum)} to {Quantities.Time((int)Maximum)}, such as 5m (default {Quantities.Time((int)Default)})"
-        : $"{Key} must be {(OddOnly ? "an odd" : "a whole")} number from {Minimum} to {Maximum} (default {DefaultText ?? Default.ToString(CultureInfo.InvariantCulture)})";
+    private string? Problem(string json)
+    {
+        if (TryParse(json, out _))
+        {
+            return null;
+        }
+
+        if (IsTime)
+        {
+            return $"{Key} must be a time with its unit, from {Quantities.Time((int)Minimum)} to {Quantities.Time((int)Maximum)}, such as 5m (default {Quantities.Time((int)Default)})";
+        }
+
+        return $"{Key} must be {(OddOnly ? "an odd" : "a whole")} number from {Minimum} to {Maximum} (default {DefaultText ?? Default.ToString(CultureInfo.InvariantCulture)})";
+    }
 
     private bool TryParse(string json, out long value) =>
         (IsTime ? TryMilliseconds(json, out value) : long.TryParse(json.AsSpan().Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out value))

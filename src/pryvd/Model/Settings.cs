@@ -7,26 +7,28 @@ public sealed record Settings
 {
     public const string Prefix = "pryvd.";
 
-    /// <summary>How many heartbeats fit into the shortest election timeout at least.</summary>
+    /// <summary>Minimum number of heartbeats that must fit into the shortest election timeout.</summary>
     private const int LeastHeartbeats = 3;
 
     private const int LongestUsualHeartbeatMs = 100;
 
     public static readonly Settings Default = From(VarTable.Empty);
 
-    /// <summary>How many events are kept.</summary>
+    /// <summary>Maximum number of retained events.</summary>
     public required long EventsMaxCount { get; init; }
 
-    /// <summary>How long an event is kept at most, in hours.</summary>
+    /// <summary>Maximum age of retained events, in hours.</summary>
     public required long EventsMaxAgeHours { get; init; }
 
-    /// <summary>How many voters the cluster aims at.</summary>
+    /// <summary>Target number of voters.</summary>
     public required int Voters { get; init; }
 
-    /// <summary>How many nodes are in Raft's configuration, voters and candidates; the others observe.</summary>
+    /// <summary>
+    /// Target number of nodes in the Raft configuration, counting voters and candidates. All other nodes are observers.
+    /// </summary>
     public required int Members { get; init; }
 
-    /// <summary>How often a leader is heard of. Where it is not set it follows from <see cref="ElectionMs"/>.</summary>
+    /// <summary>Interval of the leader's heartbeats. If unset, it is derived from <see cref="ElectionMs"/>.</summary>
     public required int HeartbeatMs { get; init; }
 
     /// <summary>The shortest election timeout; the longest is twice that.</summary>
@@ -35,33 +37,35 @@ public sealed record Settings
     /// <summary>How many versions of each variable are kept.</summary>
     public required int HistoryMaxVersions { get; init; }
 
-    /// <summary>A node that is not heard for so long is dead (H2).</summary>
+    /// <summary>A node that has not reported for this long is declared dead (H2).</summary>
     public required int DeadTimeoutMs { get; init; }
 
-    /// <summary>The ports that the cluster gives, the first and the last of them.</summary>
+    /// <summary>The inclusive range from which the cluster assigns ports.</summary>
     public required int PortsFirst { get; init; }
 
     public required int PortsLast { get; init; }
 
-    /// <summary>How many instances may be starting at a time on a node that takes over from a dead one.</summary>
+    /// <summary>Maximum number of instances that may start concurrently on a node that takes over from a dead one.</summary>
     public required int FailoverParallel { get; init; }
 
-    /// <summary>How many versions of each component are kept, the present one included.</summary>
+    /// <summary>How many versions of each component are kept, including the current one.</summary>
     public required int ComponentVersions { get; init; }
 
-    /// <summary>For how many hours the data of a deleted component stays.</summary>
+    /// <summary>How many hours the data of a deleted component is retained.</summary>
     public required int DeletedHours { get; init; }
 
     /// <inheritdoc cref="SettingRule.LeftDataHours"/>
     public required int LeftDataHours { get; init; }
 
-    /// <summary>Nodes that were dead for so long are retired; 0 for none.</summary>
+    /// <summary>Nodes that have been dead for this long are retired. 0 disables this.</summary>
     public required int RetireAfterMinutes { get; init; }
 
-    /// <summary>How many users may leave nodes that are short of resources, by themselves; 0 for none.</summary>
+    /// <summary>Hourly limit for automatically moving users off nodes that are short of resources. 0 disables this.</summary>
     public required int UserMovesPerHour { get; init; }
 
-    /// <summary>How many instances may, with their data if they have any; 0 for none.</summary>
+    /// <summary>
+    /// Hourly limit for automatically moving instances, with any data, off nodes that are short of resources. 0 disables this.
+    /// </summary>
     public required int InstanceMovesPerHour { get; init; }
 
     /// <inheritdoc cref="SettingRule.Standby"/>
@@ -73,10 +77,10 @@ public sealed record Settings
     /// <inheritdoc cref="SettingRule.HoldMs"/>
     public required int HoldMs { get; init; }
 
-    /// <summary>Where machines are looked for, in the order of names.</summary>
+    /// <summary>The sources from which machines are discovered, sorted by name.</summary>
     public required IReadOnlyList<SourceSetting> Sources { get; init; }
 
-    /// <summary>How many receivers of messages there are.</summary>
+    /// <summary>Number of notification receivers.</summary>
     public required int Receivers { get; init; }
 
     public static Settings From(VarTable vars)
@@ -110,12 +114,13 @@ public sealed record Settings
     }
 
     /// <summary>
-    /// As seldom as an election timeout allows, since heartbeats are most of what an idle node does, but never below the rule's default:
-    /// what is taken as a setting is the same in all versions, and older ones know that number alone.
+    /// Uses the longest interval that the election timeout allows, because heartbeats are most of an idle node's work. The result
+    /// is never below the rule's default: all versions must accept the same settings, and older ones validate against that fixed
+    /// number.
     /// </summary>
     private static long UsualHeartbeatMs(int electionMs) => Math.Clamp(electionMs / LeastHeartbeats, SettingRule.HeartbeatMs.Default, LongestUsualHeartbeatMs);
 
-    /// <summary>What does not fit together, or null.</summary>
+    /// <summary>Returns an error message if the settings conflict with each other, otherwise null.</summary>
     public string? Problem() => TimingProblem() ?? PortsProblem() ?? SourcesProblem() ?? ReceiversProblem();
 
     private static SourceSetting SourceOf(ExtraVar item) => SourceJson.Read(item.Name.Key[SourceSetting.Prefix.Length..], item.Json, item.Version);

@@ -3,7 +3,9 @@ using static Pryvd.Model.JsonFields;
 
 namespace Pryvd.Model;
 
-/// <summary>Reads the value of a variable <c>pryvd.discovery.NAME</c>. What it accepts may change only behind a newer cluster version.</summary>
+/// <summary>
+/// Parses the value of a <c>pryvd.discovery.NAME</c> variable. The accepted values may change only with a new cluster version.
+/// </summary>
 public static class SourceJson
 {
     private const int DefaultEveryMs = 60_000;
@@ -15,7 +17,7 @@ public static class SourceJson
     private static readonly string[] Keys = [.. Kinds, "server", "every", "commission"];
     private static readonly string[] RuleKeys = ["name", "tag", "group", "tags"];
 
-    /// <summary>What is wrong with the value, to print after its key; null when it is a source.</summary>
+    /// <summary>Returns an error message to print after the variable's key, or null if the value is a valid source.</summary>
     public static string? Problem(string json)
     {
         using var document = JsonDocument.Parse(json);
@@ -25,12 +27,12 @@ public static class SourceJson
         }
         catch (InvalidOperationException)
         {
-            // Half of a surrogate pair, which JSON can write and no text can hold.
+            // JSON can encode a lone surrogate, which is not valid Unicode text.
             return "has a text that is not valid Unicode";
         }
     }
 
-    /// <summary>Reads a value without a problem.</summary>
+    /// <summary>Parses a value that has already been validated.</summary>
     public static SourceSetting Read(string name, string json, long version)
     {
         using var document = JsonDocument.Parse(json);
@@ -121,10 +123,17 @@ public static class SourceJson
             return $"has the group '{Clip.To(group, Names.MaxName)}' in 'commission'; a group has letters, digits and ._- (at most {Names.MaxName})";
         }
 
-        return !rule.TryGetProperty("tags", out var tags) ? null
-            : tags.ValueKind != JsonValueKind.Object || tags.EnumerateObject().Any(tag => tag.Value.ValueKind != JsonValueKind.String)
-                ? """needs texts as 'tags' in a rule of 'commission', such as {"disk": "ssd"}"""
-                : TagsOf(tags).Problem() is { } wrong ? "has a rule in 'commission' in which " + wrong : null;
+        if (!rule.TryGetProperty("tags", out var tags))
+        {
+            return null;
+        }
+
+        if (tags.ValueKind != JsonValueKind.Object || tags.EnumerateObject().Any(tag => tag.Value.ValueKind != JsonValueKind.String))
+        {
+            return """needs texts as 'tags' in a rule of 'commission', such as {"disk": "ssd"}""";
+        }
+
+        return TagsOf(tags).Problem() is { } tagError ? "has a rule in 'commission' in which " + tagError : null;
     }
 
     private static TagSet TagsOf(JsonElement tags) => TagSet.From(tags.EnumerateObject().Select(tag => KeyValuePair.Create(tag.Name, tag.Value.GetString()!)));

@@ -1,38 +1,40 @@
 namespace Pryvd.Model;
 
-/// <summary>Where the leader asks for machines and how often (O1): the value of a variable <c>pryvd.discovery.NAME</c>.</summary>
+/// <summary>
+/// Where and how often the leader polls for machines (O1): the value of a <c>pryvd.discovery.NAME</c> variable.
+/// </summary>
 public sealed record SourceSetting
 {
     public const string Prefix = Settings.Prefix + "discovery.";
 
     public const int MaxSources = 32;
 
-    /// <summary>The version of the cluster from which on there are sources.</summary>
+    /// <summary>The cluster version that introduced machine sources.</summary>
     public const uint Since = 2;
 
     public required string Name { get; init; }
 
     public required SourceKind Kind { get; init; }
 
-    /// <summary>A path, a URL, or the name of SRV records; of a command, the program and its arguments.</summary>
+    /// <summary>A path, a URL, an SRV record name, or a command's executable and arguments.</summary>
     public required IReadOnlyList<string> Place { get; init; }
 
-    /// <summary>The name server as IP or IP:PORT; empty for those of the leader's machine.</summary>
+    /// <summary>The name server as IP or IP:PORT, or empty to use the resolvers of the leader's machine.</summary>
     public required string Server { get; init; }
 
     public required int EveryMs { get; init; }
 
-    /// <summary>The first that fits counts.</summary>
+    /// <summary>The first matching rule applies.</summary>
     public required IReadOnlyList<CommissionRule> Rules { get; init; }
 
-    /// <summary>The version of its variable: another one is asked at once.</summary>
+    /// <summary>The version of the variable. A new version is polled immediately.</summary>
     public required long Version { get; init; }
 
-    /// <summary>Whether a variable of this key is a source.</summary>
+    /// <summary>Returns true if the key defines a machine source.</summary>
     public static bool IsKey(string key) => key.StartsWith(Prefix, StringComparison.Ordinal) && Names.IsName(key[Prefix.Length..]);
 }
 
-/// <summary>How a source of machines is asked.</summary>
+/// <summary>How a source of machines is queried.</summary>
 public enum SourceKind
 {
     File,

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Pryvd.Model;
 
-/// <summary>Tags in the order of their keys, equal when their contents are.</summary>
+/// <summary>An immutable set of tags, sorted by key and compared by content.</summary>
 public sealed class TagSet : IEquatable<TagSet>
 {
     public const int MaxTags = 64;
@@ -21,14 +21,14 @@ public sealed class TagSet : IEquatable<TagSet>
 
     public static TagSet From(IEnumerable<KeyValuePair<string, string>> _tags) => new(Empty._tags.SetItems(_tags));
 
-    /// <summary>These tags with <paramref name="stronger"/> laid over them.</summary>
+    /// <summary>Merges the tags, with <paramref name="stronger"/> taking precedence.</summary>
     public TagSet With(TagSet stronger) => new(_tags.SetItems(stronger._tags));
 
     public TagSet Without(IEnumerable<string> keys) => new(_tags.RemoveRange(keys));
 
     public bool Has(string key) => _tags.ContainsKey(key);
 
-    /// <summary>What is wrong with the tags, or null.</summary>
+    /// <summary>Returns an error message, or null if the tags are valid.</summary>
     public string? Problem()
     {
         if (_tags.Count > MaxTags)

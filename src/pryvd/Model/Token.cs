@@ -3,7 +3,7 @@ using Pryv.Consensus;
 
 namespace Pryvd.Model;
 
-/// <summary>A join token as the cluster keeps it: never its secret, only the hash of it.</summary>
+/// <summary>The cluster's record of a join token. It stores only the hash of the secret.</summary>
 public sealed record Token
 {
     public required string Id { get; init; }
@@ -20,17 +20,29 @@ public sealed record Token
 
     public bool Revoked { get; init; }
 
-    /// <summary>The node that used it; empty while nobody has.</summary>
+    /// <summary>The node that used the token, or empty if it is unused.</summary>
     public NodeId UsedBy { get; init; } = new("");
 
     public string UsedByName { get; init; } = "";
 
-    /// <summary>The hash of the key that it was used with: only that key may repeat the request.</summary>
+    /// <summary>Hash of the key with which the token was used. Only that key may retry the request.</summary>
     public ByteString UsedKeyHash { get; init; } = ByteString.Empty;
 
     public bool IsUsed => UsedBy.Value.Length > 0;
 
-    /// <summary>usable, used, expired or revoked, as of a time in milliseconds since 1970-01-01 UTC.</summary>
-    public string StateAt(long nowMs) =>
-        IsUsed ? "used" : Revoked ? "revoked" : ExpiresMs <= nowMs ? "expired" : "usable";
+    /// <summary>Returns usable, used, expired or revoked, as of the given time in Unix milliseconds.</summary>
+    public string StateAt(long nowMs)
+    {
+        if (IsUsed)
+        {
+            return "used";
+        }
+
+        if (Revoked)
+        {
+            return "revoked";
+        }
+
+        return ExpiresMs <= nowMs ? "expired" : "usable";
+    }
 }

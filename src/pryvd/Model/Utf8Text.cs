@@ -4,7 +4,7 @@ using Google.Protobuf;
 
 namespace Pryvd.Model;
 
-/// <summary>Text that is kept as UTF-8: half of what a string takes, and of that there are a hundred thousand.</summary>
+/// <summary>Text stored as UTF-8. It takes half the memory of a string, which matters with a hundred thousand values.</summary>
 public readonly struct Utf8Text(byte[] bytes) : IEquatable<Utf8Text>
 {
     private readonly byte[]? _bytes = bytes;
@@ -13,12 +13,12 @@ public readonly struct Utf8Text(byte[] bytes) : IEquatable<Utf8Text>
 
     public bool IsEmpty => Bytes.IsEmpty;
 
-    /// <summary>How many UTF-16 code units the text has as a string.</summary>
+    /// <summary>Length of the text as a string, in UTF-16 code units.</summary>
     public int CharCount => Encoding.UTF8.GetCharCount(Bytes);
 
     public static Utf8Text From(string text) => new(Encoding.UTF8.GetBytes(text));
 
-    /// <summary>The bytes of a message's field, which never change and so are not copied.</summary>
+    /// <summary>Wraps the bytes of a protobuf field. They are immutable, so they are not copied where possible.</summary>
     public static Utf8Text Of(ByteString text) =>
         new(MemoryMarshal.TryGetArray(text.Memory, out var bytes) && bytes.Array is { } whole && whole.Length == text.Length ? whole : text.ToByteArray());
 

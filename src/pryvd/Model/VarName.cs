@@ -1,9 +1,9 @@
 namespace Pryvd.Model;
 
-/// <summary>A variable's scope and key. Neither can hold a colon, so <c>SCOPE:KEY</c> names it in one piece.</summary>
+/// <summary>A variable's scope and key. Neither can contain a colon, so <c>SCOPE:KEY</c> is unambiguous.</summary>
 public readonly record struct VarName(VarScope Scope, string Key) : IComparable<VarName>
 {
-    /// <summary>Reads the form that <see cref="ToString"/> writes.</summary>
+    /// <summary>Parses the format of <see cref="ToString"/>.</summary>
     public static bool TryParse(string text, out VarName name)
     {
         var colon = text.IndexOf(':');

@@ -1,9 +1,12 @@
 namespace Pryvd.Model;
 
-/// <summary>What a component on a node sees: action over component over node over group over cluster.</summary>
+/// <summary>
+/// Resolves the variables that a component sees on a node. The order of precedence is action, component, node, group, cluster.
+/// </summary>
 public static class VarResolution
 {
-    /// <param name="action">Variables given with one action alone; none for a plain look.</param>
+    /// <summary>Resolves all keys.</summary>
+    /// <param name="action">Variables passed with a single action, or empty for a plain lookup.</param>
     public static IReadOnlyList<ResolvedVar> Resolve(
         VarTable vars, string node, string group, string component, IReadOnlyList<ExtraVar> action)
     {
@@ -21,7 +24,7 @@ public static class VarResolution
         return [.. byKey.Values.Select(stack => new ResolvedVar(stack[0], stack[1..]))];
     }
 
-    /// <summary>What wins for one key; null when it is set nowhere.</summary>
+    /// <summary>Returns the effective variable for a key, or null if it is not set in any scope.</summary>
     public static ExtraVar? Find(VarTable vars, string node, string group, string component, string key) =>
         vars.Find(new VarName(VarScope.OfComponent(component), key))
         ?? vars.Find(new VarName(VarScope.OfNode(node), key))
@@ -37,5 +40,5 @@ public static class VarResolution
             .Concat(vars.InScope(VarScope.Cluster));
 }
 
-/// <summary>What wins for one key, and what it hides, strongest first.</summary>
+/// <summary>The effective variable for a key, and the variables that it shadows in order of precedence.</summary>
 public sealed record ResolvedVar(ExtraVar Winner, IReadOnlyList<ExtraVar> Hidden);

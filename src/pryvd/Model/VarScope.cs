@@ -1,6 +1,6 @@
 namespace Pryvd.Model;
 
-/// <summary>What a variable is set for: <c>cluster</c>, <c>group/G</c>, <c>node/N</c> or <c>component/C</c>.</summary>
+/// <summary>The scope of a variable: <c>cluster</c>, <c>group/G</c>, <c>node/N</c> or <c>component/C</c>.</summary>
 public readonly record struct VarScope(VarScopeKind Kind, string Name) : IComparable<VarScope>
 {
     public static readonly VarScope Cluster = new(VarScopeKind.Cluster, "");
@@ -11,7 +11,7 @@ public readonly record struct VarScope(VarScopeKind Kind, string Name) : ICompar
 
     public static VarScope OfComponent(string name) => new(VarScopeKind.Component, name);
 
-    /// <summary>Reads the form that <see cref="ToString"/> writes.</summary>
+    /// <summary>Parses the format of <see cref="ToString"/>.</summary>
     public static bool TryParse(string text, out VarScope scope)
     {
         scope = Cluster;
@@ -32,12 +32,12 @@ public readonly record struct VarScope(VarScopeKind Kind, string Name) : ICompar
 
     public int CompareTo(VarScope other)
     {
-        // As numbers: an enum would be boxed for each comparison.
+        // Compare as integers, because comparing enums would box them.
         var kinds = ((int)Kind).CompareTo((int)other.Kind);
         return kinds != 0 ? kinds : string.CompareOrdinal(Name, other.Name);
     }
 
-    /// <summary>What stands before the name; of the cluster it is all.</summary>
+    /// <summary>The text before the scope's name. For the cluster scope it is the entire text.</summary>
     public string Prefix => Kind switch
     {
         VarScopeKind.Cluster => "cluster",
@@ -57,7 +57,7 @@ public readonly record struct VarScope(VarScopeKind Kind, string Name) : ICompar
     };
 }
 
-/// <summary>What a variable is set for, from the weakest to the strongest.</summary>
+/// <summary>The kinds of variable scope, from lowest to highest precedence.</summary>
 public enum VarScopeKind
 {
     Cluster,

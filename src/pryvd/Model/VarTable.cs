@@ -2,7 +2,10 @@ using System.Collections.Immutable;
 
 namespace Pryvd.Model;
 
-/// <summary>All variables, by scope and then key; deleted ones in the order in which they will be forgotten.</summary>
+/// <summary>
+/// All variables, by scope and then by key. Tombstones of deleted variables are also kept in the order in which they will be
+/// purged.
+/// </summary>
 public sealed record VarTable
 {
     public static readonly VarTable Empty = new();
@@ -14,30 +17,30 @@ public sealed record VarTable
 
     private ImmutableSortedSet<Grave> Graves { get; init; } = ImmutableSortedSet<Grave>.Empty;
 
-    /// <summary>How many variables there are, without the deleted ones.</summary>
+    /// <summary>Number of variables, excluding deleted ones.</summary>
     public int Count { get; private init; }
 
     public int DeletedCount => Graves.Count;
 
-    /// <summary>What the values count against the cluster's limit, in bytes.</summary>
+    /// <summary>Total size in bytes that counts toward the cluster's limit.</summary>
     public long Size { get; private init; }
 
-    /// <summary>The variable that was deleted longest ago and is still remembered.</summary>
+    /// <summary>The oldest tombstone, or null if there is none.</summary>
     public ExtraVar? OldestDeleted => Graves.IsEmpty ? null : FindAny(Graves[0].Name);
 
     public ExtraVar? Find(VarName name) => FindAny(name) is { Deleted: false } found ? found : null;
 
-    /// <summary>As <see cref="Find"/>, but a deleted one is found as well.</summary>
+    /// <summary>Like <see cref="Find"/>, but also returns a deleted variable.</summary>
     public ExtraVar? FindAny(VarName name) =>
         Scopes.TryGetValue(name.Scope, out var scope) ? scope.GetValueOrDefault(name.Key) : null;
 
     public IEnumerable<ExtraVar> InScope(VarScope scope) =>
         Scopes.TryGetValue(scope, out var found) ? found.Values.Where(item => !item.Deleted) : [];
 
-    /// <summary>All variables that are not deleted, in the order of their names.</summary>
+    /// <summary>Returns all variables that are not deleted, sorted by name.</summary>
     public IEnumerable<ExtraVar> All() => Scopes.Values.SelectMany(scope => scope.Values).Where(item => !item.Deleted);
 
-    /// <summary>A table of many variables, made at once. No name repeats.</summary>
+    /// <summary>Builds a table from many variables at once. The names must be unique.</summary>
     public static VarTable From(IReadOnlyList<ExtraVar> items) => new()
     {
         Scopes = items.GroupBy(item => item.Name.Scope).ToImmutableSortedDictionary(

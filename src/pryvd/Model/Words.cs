@@ -2,7 +2,7 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Model;
 
-/// <summary>The lower-case words under which roles and states are stored, shown and asked for.</summary>
+/// <summary>The lower-case names of roles and states, as used in storage, output and requests.</summary>
 public static class Words
 {
     private static readonly string[] States = WordsOf<NodeState>();
@@ -23,7 +23,7 @@ public static class Words
 
     public static string Word(this WorkState state) => WorkStates[(int)state];
 
-    /// <summary>Such as disk_full.</summary>
+    /// <summary>Returns the name in snake case, such as disk_full.</summary>
     public static string Word(this TroubleKind kind) => Troubles[(int)kind];
 
     public static bool TryParseTrouble(string word, out TroubleKind kind)
@@ -54,7 +54,7 @@ public static class Words
         return position >= 0;
     }
 
-    /// <summary>The empty word is <see cref="NodeRole.Auto"/>.</summary>
+    /// <summary>An empty string parses as <see cref="NodeRole.Auto"/>.</summary>
     public static bool TryParseRole(string word, out NodeRole role)
     {
         var position = word.Length == 0 ? 0 : Array.IndexOf(Roles, word);

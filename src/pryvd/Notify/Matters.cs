@@ -2,21 +2,27 @@ using Pryvd.Model.Notices;
 
 namespace Pryvd.Notify;
 
-/// <summary>For how long each matter has needed a look, as this leader has seen it. One that is away for less than a minute goes on, so that what comes and goes is told once.</summary>
+/// <summary>
+/// Tracks how long each alert has been active, as observed by this leader. A gap of less than a minute does not end an alert, so
+/// a flapping alert is sent once.
+/// </summary>
 internal sealed class Matters
 {
-    /// <summary>What ends sooner is told to nobody; neither is an end that does not last.</summary>
+    /// <summary>
+    /// An alert is sent only after it has lasted this long, and resolves only after it has been absent this long.
+    /// </summary>
     public static readonly TimeSpan Lasts = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<string, Seen> _all = new(StringComparer.Ordinal);
     private TimeSpan? _began;
     private TimeSpan _now;
 
-    /// <summary>Those that are there now and have lasted, what does not serve first.</summary>
+    /// <summary>The alerts that are active now and have outlasted the debounce time, outages first.</summary>
     public IReadOnlyList<Notice> Lasting { get; private set; } = [];
 
-    /// <param name="notices">All that people should know. What ends by itself is no matter for anybody.</param>
-    /// <param name="now">On a clock that is never set.</param>
+    /// <summary>Records the current alerts.</summary>
+    /// <param name="notices">All current notices. Transient ones are ignored.</param>
+    /// <param name="now">Monotonic time.</param>
     public void Look(IEnumerable<Notice> notices, TimeSpan now)
     {
         (_began, _now) = (_began ?? now, now);
@@ -33,10 +39,12 @@ internal sealed class Matters
         Lasting = [.. _all.Values.Where(seen => seen.Last == now && now - seen.First >= Lasts).Select(seen => seen.Notice).OrderByDescending(notice => notice.IsOutage).ThenBy(notice => notice.Kind).ThenBy(notice => notice.Subject, StringComparer.Ordinal)];
     }
 
-    /// <summary>How long it has lasted.</summary>
+    /// <summary>Returns how long the alert has been active.</summary>
     public TimeSpan AgeOf(string key) => _all.TryGetValue(key, out var seen) ? _now - seen.First : TimeSpan.Zero;
 
-    /// <summary>A new leader knows that only after it has looked for a while.</summary>
+    /// <summary>
+    /// Returns true if the alert has resolved. A new leader knows this only after observing for the debounce time.
+    /// </summary>
     public bool IsOver(string key) => !_all.ContainsKey(key) && _now - _began >= Lasts;
 
     private static Notice One(IReadOnlyList<Notice> same) => same.Count == 1 ? same[0] : same[0] with

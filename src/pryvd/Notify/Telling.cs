@@ -4,27 +4,27 @@ using Pryvd.Model.Receivers;
 namespace Pryvd.Notify;
 
 /// <summary>
-/// What one receiver is to be told, and when. Many matters at once are one message, and the pause between two messages doubles while they follow each
-/// other. What is recorded survives the leader.
+/// Decides what to send to one receiver, and when. Simultaneous alerts are batched into one message, and the delay between
+/// messages doubles while they keep coming. The recorded state survives a change of leader.
 /// </summary>
-/// <param name="recorded">By this leader or one before it.</param>
+/// <param name="recorded">The state recorded by this leader or a previous one.</param>
 internal sealed class Telling(Told recorded)
 {
-    /// <summary>What begins within this time comes in one message.</summary>
+    /// <summary>Alerts that begin within this time are sent in one message.</summary>
     public static readonly TimeSpan Gathers = TimeSpan.FromSeconds(10);
 
-    /// <summary>Between two messages, at first and at most. After an hour without one it is the first again.</summary>
+    /// <summary>The initial and maximum delay between two messages. The delay resets after an hour without a message.</summary>
     public const int FirstPauseMs = 60_000;
     public const int LongestPauseMs = 15 * 60_000;
     private const long CalmMs = 60 * 60_000;
 
-    /// <summary>What waits is recorded after this time, at most so often.</summary>
+    /// <summary>Changes that have not been sent yet are recorded after this time, and at most this often.</summary>
     public static readonly TimeSpan RecordsAfter = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan FirstRetry = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LongestRetry = TimeSpan.FromMinutes(5);
 
-    /// <summary>One failure may be an accident.</summary>
+    /// <summary>A single failure may be transient.</summary>
     private const int TriesForProblem = 2;
 
     private Told _recorded = recorded;
@@ -36,13 +36,17 @@ internal sealed class Telling(Told recorded)
 
     public Told Now { get; private set; } = recorded;
 
-    /// <summary>What is to be sent now; null for nothing. It also notes what began, so it is asked while the receiver cannot be reached, too.</summary>
-    /// <param name="cluster">Its name.</param>
-    /// <param name="matters">As they are now.</param>
-    /// <param name="wants">Whether the receiver is told of it.</param>
-    /// <param name="isSilenced">Whether nobody is told of a matter for a while, by its key. That waits: neither what was to be said of it is sent, nor its end.</param>
-    /// <param name="at">On a clock that is never set.</param>
-    /// <param name="nowMs">The cluster's time.</param>
+    /// <summary>
+    /// Returns the message to send now, or null. It also records new alerts, so it must be called even while the receiver is
+    /// unreachable.
+    /// </summary>
+    /// <param name="cluster">Name of the cluster.</param>
+    /// <param name="matters">The current alerts.</param>
+    /// <param name="wants">Returns true if a notice passes the receiver's filters.</param>
+    /// <param name="isSilenced">Returns true if the alert with a key is silenced. Neither its start nor its resolution is sent
+    /// until the silence ends.</param>
+    /// <param name="at">Monotonic time.</param>
+    /// <param name="nowMs">Cluster time.</param>
     public Letter? Next(string cluster, Matters matters, Func<Notice, bool> wants, Func<string, bool> isSilenced, TimeSpan at, long nowMs)
     {
         Now = Now with { Open = Opened(matters, wants, isSilenced, nowMs) };
@@ -64,15 +68,15 @@ internal sealed class Telling(Told recorded)
         Answered();
     }
 
-    /// <summary>The receiver can be reached.</summary>
+    /// <summary>Clears the error and the retry backoff, because the receiver is reachable.</summary>
     public void Answered()
     {
         (_tries, _nextTry, _isDue) = (0, TimeSpan.Zero, _isDue || Now.Problem.Length > 0);
         Now = Now with { Problem = "" };
     }
 
-    /// <summary>It is tried again, after a pause that grows.</summary>
-    /// <param name="problem">For people. The first one stays until it is over.</param>
+    /// <summary>Schedules a retry with exponential backoff.</summary>
+    /// <param name="problem">The error message. The first recorded error is kept until delivery works again.</param>
     public void Failed(string problem, TimeSpan at)
     {
         _nextTry = at + (_tries < 5 ? FirstRetry * (1 << _tries) : LongestRetry);
@@ -82,7 +86,7 @@ internal sealed class Telling(Told recorded)
         }
     }
 
-    /// <summary>What is to be recorded now; null for nothing.</summary>
+    /// <summary>Returns the state to record now, or null.</summary>
     public Told? ToRecord(TimeSpan at)
     {
         _differsSince = Now.SaysAs(_recorded) ? null : _differsSince ?? at;
@@ -91,7 +95,7 @@ internal sealed class Telling(Told recorded)
 
     public void Recorded(Told told) => (_recorded, _differsSince, _isDue) = (told, null, false);
 
-    /// <summary>The clock may have been set back.</summary>
+    /// <summary>A send time in the future is ignored, because the cluster time may have been set back.</summary>
     private bool IsPause(long nowMs) => nowMs >= Now.SentMs && nowMs - Now.SentMs < Now.PauseMs;
 
     private System.Collections.Immutable.ImmutableSortedDictionary<string, OpenMatter> Opened(Matters matters, Func<Notice, bool> wants, Func<string, bool> isSilenced, long nowMs)

@@ -13,15 +13,18 @@ using Pryvd.Store;
 namespace Pryvd.PeerPort;
 
 /// <summary>
-/// The leader's end of a link for forwarded calls. They run where they are read, beside each other, and what is answered together leaves
-/// together.
+/// The leader's end of a link for forwarded calls. Calls run concurrently on the thread that reads them, and replies that
+/// complete together are written together.
 /// </summary>
 internal sealed class ForwardAnswering : ILinkEnd
 {
-    /// <summary>Calls of one node that may run at a time; further ones wait in its connection.</summary>
+    /// <summary>Maximum number of concurrent calls from one node. Further calls wait in the connection.</summary>
     private const int MaxRunning = 4096;
 
-    /// <summary>What people ask for; a node asks for itself by other methods, but for this one.</summary>
+    /// <summary>
+    /// Prefix of the methods that operators call. Nodes use internal methods for their own requests, except for
+    /// <see cref="OwnLeave"/>.
+    /// </summary>
     private const string PublicApi = "/pryv.v1.";
     private const string OwnLeave = "/pryv.v1.Cluster/Leave";
 
@@ -31,7 +34,9 @@ internal sealed class ForwardAnswering : ILinkEnd
     private readonly ConnectionContext _connection;
     private readonly SemaphoreSlim _room = new(MaxRunning);
 
-    /// <summary>Bounded by the calls that run: the room of each is free again once its answer is written.</summary>
+    /// <summary>
+    /// Bounded by the number of running calls, because a call's slot is released only after its reply is written.
+    /// </summary>
     private readonly Channel<ForwardAnswer> _answers = Channel.CreateUnbounded<ForwardAnswer>();
     private readonly Action _write;
 
@@ -66,7 +71,7 @@ internal sealed class ForwardAnswering : ILinkEnd
         return Task.CompletedTask;
     }
 
-    /// <summary>Begins the calls that have come; false when there is no room for all of them now.</summary>
+    /// <summary>Starts the received calls. Returns false if there are not enough free slots for all of them.</summary>
     private bool BeginAll(ref ReadOnlySequence<byte> received, Caller caller)
     {
         using var batch = Batch.Begin();
@@ -116,16 +121,19 @@ internal sealed class ForwardAnswering : ILinkEnd
 
     private static ForwardReply ReplyOf(Exception failure) => failure switch
     {
-        NotLeaderException => ReplyOf(StatusCode.Unavailable, "This node does not lead, or no longer."),
+        NotLeaderException => ReplyOf(StatusCode.Unavailable, "This node is not the leader, or no longer."),
         RpcException refused => ReplyOf(refused.StatusCode, refused.Status.Detail),
         StoreException fault => ReplyOf(StatusCode.Unavailable, fault.Message),
-        OperationCanceledException => ReplyOf(StatusCode.Unavailable, "The leader gave the call up."),
-        _ => ReplyOf(StatusCode.Unknown, $"The leader failed to answer ({failure.GetType().Name}); its log says more."),
+        OperationCanceledException => ReplyOf(StatusCode.Unavailable, "The leader cancelled the call."),
+        _ => ReplyOf(StatusCode.Unknown, $"The leader failed to answer ({failure.GetType().Name}); see its log for details."),
     };
 
     private static ForwardReply ReplyOf(StatusCode status, string message) => new() { Status = (int)status, Message = message };
 
-    /// <summary>What a node asks for itself another one hands on only if it votes: voters hold the authority's key anyway. How it is it says itself.</summary>
+    /// <summary>
+    /// Only a voter may forward another node's renew or rejoin request, since voters hold the CA key anyway. A node's status
+    /// report must always come from the node itself.
+    /// </summary>
     private void RequireMaySpeak(ForwardRequest request, string node)
     {
         if (request.Method.StartsWith(PublicApi, StringComparison.Ordinal) && request.Method != OwnLeave)
@@ -151,8 +159,7 @@ internal sealed class ForwardAnswering : ILinkEnd
     }
 
     /// <summary>The node at the other end.</summary>
-    /// <param name="Node">Its id.</param>
-    /// <param name="Name">Its name.</param>
-    /// <param name="IsGone">Fires when nobody waits for answers any more.</param>
+    /// <param name="Node">The node's id.</param>
+    /// <param name="IsGone">Cancelled when the caller no longer waits for replies.</param>
     private sealed record Caller(string Node, string Name, CancellationToken IsGone);
 }

@@ -2,13 +2,13 @@ using Grpc.Core;
 
 namespace Pryvd.PeerPort;
 
-/// <summary>The called end of one link: who takes what is said on it.</summary>
+/// <summary>Handles the receiving end of one link.</summary>
 internal interface ILinkEnd
 {
-    /// <summary>Takes what comes until the other side ends it.</summary>
-    /// <exception cref="RpcException">No more is taken, and why.</exception>
+    /// <summary>Processes incoming records until the other side closes the link.</summary>
+    /// <exception cref="RpcException">The link is rejected. The exception gives the reason.</exception>
     Task TakeAsync(CancellationToken over);
 
-    /// <summary>Says why no more is taken.</summary>
+    /// <summary>Sends the reason for a rejection to the other side.</summary>
     Task RefuseAsync(RpcException refusal);
 }

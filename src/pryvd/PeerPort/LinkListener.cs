@@ -13,17 +13,26 @@ using Pryvd.Peers.Links;
 
 namespace Pryvd.PeerPort;
 
-/// <summary>Connections on the peer port that were negotiated as links, each served until it ends or is refused with a reason.</summary>
+/// <summary>
+/// Serves the peer port's connections that were negotiated as links, each until it closes or is rejected with a reason.
+/// </summary>
 internal sealed class LinkListener(ILogger logger, IReadOnlyDictionary<SslApplicationProtocol, Func<ConnectionContext, ILinkEnd>> ends)
 {
     private static readonly TimeSpan HearingPatience = TimeSpan.FromSeconds(2);
 
-    /// <summary>Takes the connections that were negotiated as links. One for which nothing was negotiated, such as a probe's, is closed.</summary>
-    /// <param name="http2">Takes those for gRPC.</param>
+    /// <summary>Routes connections by their negotiated protocol. A connection without one, such as a probe, is closed.</summary>
+    /// <param name="http2">Handles gRPC connections.</param>
     public ConnectionDelegate Take(ConnectionDelegate http2) => connection =>
-        connection.Features.Get<ITlsApplicationProtocolFeature>() is not { ApplicationProtocol.IsEmpty: false } negotiated ? Task.CompletedTask
-            : ends.TryGetValue(new SslApplicationProtocol(negotiated.ApplicationProtocol.ToArray()), out var open) ? ServeAsync(connection, open(connection))
-            : http2(connection);
+        {
+            if (connection.Features.Get<ITlsApplicationProtocolFeature>() is not { ApplicationProtocol.IsEmpty: false } negotiated)
+            {
+                return Task.CompletedTask;
+            }
+
+            return ends.TryGetValue(new SslApplicationProtocol(negotiated.ApplicationProtocol.ToArray()), out var open)
+                ? ServeAsync(connection, open(connection))
+                : http2(connection);
+        };
 
     private async Task ServeAsync(ConnectionContext connection, ILinkEnd end)
     {
@@ -45,11 +54,11 @@ internal sealed class LinkListener(ILogger logger, IReadOnlyDictionary<SslApplic
         }
         catch (Exception gone) when (gone is IOException or SocketException or ObjectDisposedException or OperationCanceledException or ConnectionAbortedException)
         {
-            // It opens another one when it has something to say.
+            // The peer opens a new link when it has something to send.
         }
     }
 
-    /// <summary>Ends with the reason for which no more is taken; null when all was.</summary>
+    /// <summary>Returns the reason why the link was rejected, or null if it closed normally.</summary>
     private async Task<RpcException?> RefusalOfAsync(ConnectionContext connection, ILinkEnd end, CancellationToken over)
     {
         try
@@ -67,12 +76,14 @@ internal sealed class LinkListener(ILogger logger, IReadOnlyDictionary<SslApplic
         }
         catch (Exception broken) when (broken is WireFormatException or InvalidProtocolBufferException)
         {
-            logger.LogWarning("What node {Node} sent from {Address} is no message and is refused: {Reason}", NodeOf(connection), connection.RemoteEndPoint, broken.Message);
-            return new RpcException(new Status(StatusCode.Internal, $"What was sent is no message: {broken.Message}"));
+            logger.LogWarning("Rejected a malformed message from node {Node} at {Address}: {Reason}", NodeOf(connection), connection.RemoteEndPoint, broken.Message);
+            return new RpcException(new Status(StatusCode.Internal, $"Malformed message: {broken.Message}"));
         }
     }
 
-    /// <summary>Reads on until the other side has heard all: to close with something unread would take back what was said last.</summary>
+    /// <summary>
+    /// Reads until the other side closes. Closing with unread data would reset the connection and discard the last reply.
+    /// </summary>
     private static async Task HearAsync(ConnectionContext connection, CancellationToken over)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(over);

@@ -15,7 +15,9 @@ using Pryvd.Sessions;
 
 namespace Pryvd.PeerPort;
 
-/// <summary>The called end of a link for consensus messages, which it hands to the replica on the thread that reads them.</summary>
+/// <summary>
+/// The receiving end of a link for consensus messages. It passes them to the replica on the thread that reads them.
+/// </summary>
 internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionContext connection) : ILinkEnd
 {
     private const int MaxOpeningBytes = 1024;
@@ -23,7 +25,7 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     /// <summary>An entry has less than 100 bytes, and they get half of an answer.</summary>
     private const int MaxStandbys = LinkRecords.MaxAnswerBytes / 200;
 
-    /// <summary>Who opens a link says at once who it is.</summary>
+    /// <summary>The peer must identify itself promptly after opening a link.</summary>
     private static readonly TimeSpan OpeningPatience = TimeSpan.FromSeconds(10);
 
     public async Task TakeAsync(CancellationToken over)
@@ -53,7 +55,7 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
 
         async ValueTask<ReadOnlySequence<byte>> TakeAllAsync(ReadOnlySequence<byte> received)
         {
-            // A revocation or the end of the session ends the link, too.
+            // Revoking the certificate or ending the session also closes the link.
             access.RequireNode(connection.Features);
             RequireSame(session);
             while (LinkRecords.TryRead(ref received, PeerProtocol.MaxMessageBytes, out var record))
@@ -74,7 +76,10 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     public Task RefuseAsync(RpcException refusal) =>
         AnswerAsync(new LinkAnswer { Status = (int)refusal.StatusCode, Message = refusal.Status.Detail, NewerEpoch = (refusal as EpochOverException)?.Newer.Value ?? 0 });
 
-    /// <summary>A leader may have joined while this one was away: it is answered, or it could never bring this one up to date (thesis, section 4.2.2).</summary>
+    /// <summary>
+    /// The leader may have joined while this node was down. It must get replies, or it could never bring this node up to date
+    /// (Raft thesis, section 4.2.2).
+    /// </summary>
     private static void Introduce(MemberSession session, string node, LinkOpening opening)
     {
         var member = new MemberId(opening.Member);
@@ -85,12 +90,15 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
         }
     }
 
-    /// <summary>A node that asks for itself is this one, or runs on a copy of its machine; or the cluster began anew there in a later epoch, which does not concern this one.</summary>
+    /// <summary>
+    /// A request with this node's own id comes from this daemon or from a clone of its machine. It may also come from a later
+    /// epoch that was started there, which does not concern this node.
+    /// </summary>
     private StartAnswer AnswerTo(StartQuestion question, Epoch epoch, string node, ClusterSession session)
     {
         if (node == session.NodeId && epoch <= session.Epoch && question.Run != host.Copy.OwnRun && host.Copy.Asked(question.Address))
         {
-            host.Logger.LogWarning("A copy of this machine was started at {Address}; it is refused", question.Address);
+            host.Logger.LogWarning("A copy of this machine was started at {Address} and was rejected", question.Address);
         }
 
         var (known, member) = (session.Store.Read().State.Nodes.Find(new NodeId(node)), new MemberId(question.Member));
@@ -140,7 +148,7 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     {
         if (host.Session != session)
         {
-            throw new RpcException(new Status(StatusCode.Unavailable, "This node has begun anew."));
+            throw new RpcException(new Status(StatusCode.Unavailable, "This node has started a new session."));
         }
     }
 
@@ -153,13 +161,15 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
         }
         else if (member.Node != node)
         {
-            throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {node} spoke for member {message.From}; a node speaks only for itself."));
+            throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {node} sent a message as member {message.From}; a node may act only for itself."));
         }
 
         return message;
     }
 
-    /// <summary>Who is no member that we know may have become one meanwhile, but not a node that is kept from changing the cluster.</summary>
+    /// <summary>
+    /// An unknown member may have been added in the meantime, but a node that may not change the cluster cannot become one.
+    /// </summary>
     private static void RequireTrusted(MemberSession session, string node)
     {
         if (session.Store.Read().State.Nodes.Find(new NodeId(node)) is { } known && !known.MayOperate())

@@ -12,15 +12,15 @@ using Pryvd.Model;
 namespace Pryvd.PeerPort;
 
 /// <summary>
-/// Who calls on the peer port. TLS lets any certificate in, so that the answer can say what is wrong with it; every call is
-/// judged here. The chain is looked at once a connection and membership, revocation at every call.
+/// Authenticates callers on the peer port. TLS accepts any certificate, so that the reply can explain what is wrong with it, and
+/// every call is checked here. The chain is validated once per connection and membership. Revocation is checked on every call.
 /// </summary>
 internal sealed class PeerAccess(NodeHost host)
 {
     private readonly ConditionalWeakTable<X509Certificate2, KnownCheck> _checked = [];
 
-    /// <summary>The node that calls; it may speak only for itself.</summary>
-    /// <exception cref="RpcException">It is none of ours, or no longer.</exception>
+    /// <summary>Returns the id of the calling node, which may act only for itself.</summary>
+    /// <exception cref="RpcException">The caller does not belong to the cluster, or no longer does.</exception>
     public string RequireNode(ServerCallContext context) =>
         RequireNode(context.GetHttpContext().Features);
 
@@ -42,12 +42,14 @@ internal sealed class PeerAccess(NodeHost host)
         var view = session.Store.Read();
         var node = view.State.Nodes.Find(new NodeId(check.Name!.NodeId));
         return view.IsRevoked(check.Serial!) || node is { IsGone: true } || (node is null && NodeDrafts.MayHaveForgotten(view.State, certificate!.NotAfter.ToUniversalTime()))
-            ? throw Refuse($"Node {node?.Name ?? check.Name.NodeId} was removed from the cluster and its certificate revoked. To come back, leave with 'pryvd leave --force' there and join with a new token.")
+            ? throw Refuse($"Node {node?.Name ?? check.Name.NodeId} was removed from the cluster and its certificate revoked. To rejoin, run 'pryvd leave --force' on that node and join with a new token.")
             : check.Name.NodeId;
     }
 
-    /// <summary>Whether the caller was taken out of the cluster, or another machine has its place, as far as is known here.</summary>
-    /// <exception cref="RpcException">It is none of ours, and never was.</exception>
+    /// <summary>
+    /// Whether the caller was removed from the cluster or replaced by another machine, according to this node's state.
+    /// </summary>
+    /// <exception cref="RpcException">The caller never belonged to the cluster.</exception>
     public bool IsRemoved(ServerCallContext context)
     {
         var certificate = context.GetHttpContext().Features.Get<ITlsConnectionFeature>()?.ClientCertificate;
@@ -63,7 +65,7 @@ internal sealed class PeerAccess(NodeHost host)
         return node is { IsGone: true } || (view.IsRevoked(serial) && node?.Certificate.Serial != serial);
     }
 
-    /// <summary>A check holds for the membership that it was made in.</summary>
+    /// <summary>A cached result is valid only for the membership in which it was computed.</summary>
     private PeerCheck Check(PeerCertificates judge, X509Certificate2 certificate)
     {
         if (_checked.TryGetValue(certificate, out var known) && known.Judge == judge)
@@ -78,14 +80,15 @@ internal sealed class PeerAccess(NodeHost host)
 
     private sealed record KnownCheck(PeerCertificates Judge, PeerCheck Check);
 
-    /// <summary>The node that calls for somebody there.</summary>
-    /// <exception cref="RpcException">It is none of ours, or people there may not ask for this.</exception>
+    /// <summary>Authorizes a call that a node makes on behalf of an operator.</summary>
+    /// <exception cref="RpcException">The node does not belong to the cluster, or its operators may not make this
+    /// call.</exception>
     public void RequirePerson(ServerCallContext context, IMessage request) => RequirePerson(RequireNode(context), context.Method, Acts.Reveals(request));
 
-    /// <param name="node">The one that calls.</param>
-    /// <param name="method">What somebody there asked for.</param>
-    /// <param name="reveals">Whether secrets are asked for.</param>
-    /// <exception cref="RpcException">People there may not ask for this.</exception>
+    /// <param name="node">The calling node.</param>
+    /// <param name="method">The method that the operator called.</param>
+    /// <param name="reveals">Whether the call returns secrets.</param>
+    /// <exception cref="RpcException">Operators on that node may not make this call.</exception>
     public void RequirePerson(string node, string method, bool reveals)
     {
         if ((reveals || Acts.Changes(method)) && host.RequireSession().Store.Read().State.Nodes.Find(new NodeId(node)) is { } asking && !asking.MayOperate())
@@ -94,12 +97,12 @@ internal sealed class PeerAccess(NodeHost host)
         }
     }
 
-    /// <exception cref="RpcException">A node asks for another one.</exception>
+    /// <exception cref="RpcException">A node made a request on behalf of another node.</exception>
     public static void RequireSelf(string asked, string node)
     {
         if (asked != node)
         {
-            throw Refuse($"Node {node} asked for node {asked}; a node speaks only for itself.");
+            throw Refuse($"Node {node} made a request for node {asked}; a node may act only for itself.");
         }
     }
 

@@ -18,7 +18,10 @@ using Pryvd.Rpc;
 
 namespace Pryvd.PeerPort;
 
-/// <summary>The peer port: bound as long as the daemon runs, so that a port that is taken shows at the start; it answers once the node has a certificate.</summary>
+/// <summary>
+/// Listens on the peer port. The port is bound for the daemon's whole lifetime, so that a conflict is detected at startup. It
+/// answers once the node has a certificate.
+/// </summary>
 internal static class PeerListener
 {
     /// <exception cref="StartupException">The port cannot be bound.</exception>
@@ -60,7 +63,9 @@ internal static class PeerListener
         }
     }
 
-    /// <summary>Any certificate, or none, gets through the handshake: each call is judged by <see cref="PeerAccess"/>, whose answer says why.</summary>
+    /// <summary>
+    /// The handshake accepts any certificate, or none. <see cref="PeerAccess"/> checks each call and explains a rejection.
+    /// </summary>
     private static SslServerAuthenticationOptions ServerOptions(NodeHost host)
     {
         var identity = host.Identity ?? throw new AuthenticationException("This node has no certificate yet; it belongs to no cluster.");

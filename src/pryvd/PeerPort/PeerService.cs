@@ -13,7 +13,7 @@ using Pryvd.Sessions.Pulling;
 
 namespace Pryvd.PeerPort;
 
-/// <summary>What members ask of each other.</summary>
+/// <summary>The gRPC service for calls between nodes.</summary>
 internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactStore artifacts, PeerAccess access) : Peer.PeerBase
 {
     private readonly ArtifactSending _artifacts = new(artifacts);
@@ -45,7 +45,7 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         var identity = host.RequireSession().Identity;
         if (!host.RequireSession().Configuration.IsEmpty && !host.RequireSession().IsVoter(giver))
         {
-            throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {giver} does not vote; only voters hold the keys and give them on."));
+            throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {giver} is not a voter; only voters hold and distribute the keys."));
         }
 
         using var keys = CustodyKeys.FromMessage(request);
@@ -73,12 +73,12 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         return _artifacts.SendAsync(request, responseStream, context);
     }
 
-    /// <summary>Only a voter hands these on, so another one says at once that a voter should be asked.</summary>
+    /// <summary>Only a voter may forward these requests, so other nodes reject them at once.</summary>
     private void RequireOwnVote()
     {
         if (host.RequireSession() is var session && !session.IsVoter(session.NodeId))
         {
-            throw new RpcException(new Status(StatusCode.Unavailable, "This node does not vote; a voter must be asked."));
+            throw new RpcException(new Status(StatusCode.Unavailable, "This node is not a voter; send the request to a voter."));
         }
     }
 
@@ -87,7 +87,7 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
         var node = access.RequireNode(context);
         var session = host.RequireSession();
 
-        // One of an older epoch is told to begin anew, not refused.
+        // A node from an older epoch is told to start over instead of being rejected.
         SessionCheck.Require(host, session, node, request.ProtocolVersion, request.ClusterId, new Epoch(Math.Max(request.Epoch, session.Epoch.Value)));
         return PullServer.ServeAsync(session, node, request, responseStream, () => access.RequireNode(context), context.CancellationToken);
     }
@@ -96,10 +96,10 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
     {
         var node = access.RequireNode(context);
         var session = host.RequireSession() as ObserverSession
-            ?? throw new RpcException(new Status(StatusCode.FailedPrecondition, "This node is a member already."));
+            ?? throw new RpcException(new Status(StatusCode.FailedPrecondition, "This node is already a member."));
         if (session.Leader?.Node != node)
         {
-            throw new RpcException(new Status(StatusCode.Unavailable, $"Node {node} is not the leader, as far as is known here."));
+            throw new RpcException(new Status(StatusCode.Unavailable, $"Node {node} is not the leader, as far as this node knows."));
         }
 
         _ = Task.Run(() => Candidacy.RunAsync(host, session));

@@ -6,24 +6,24 @@ using Pryvd.Sessions;
 
 namespace Pryvd.PeerPort;
 
-/// <summary>Whether a peer speaks of the same cluster and epoch, in a version that is understood.</summary>
+/// <summary>Checks that a peer is in the same cluster and epoch and uses a supported protocol version.</summary>
 internal static class SessionCheck
 {
-    /// <param name="host">The node here, which ends where another epoch has begun.</param>
-    /// <param name="session">Its session, that the other one speaks with.</param>
-    /// <param name="node">Who speaks.</param>
-    /// <param name="version">The protocol version that it speaks.</param>
-    /// <param name="cluster">The cluster that it takes itself for a node of.</param>
-    /// <param name="epoch">Its epoch.</param>
-    /// <exception cref="RpcException">They do not speak of the same.</exception>
+    /// <param name="host">This node, which is retired if a later epoch has started.</param>
+    /// <param name="session">This node's session.</param>
+    /// <param name="node">The peer's id.</param>
+    /// <param name="version">The peer's protocol version.</param>
+    /// <param name="cluster">The id of the cluster that the peer claims to belong to.</param>
+    /// <param name="epoch">The peer's epoch.</param>
+    /// <exception cref="RpcException">The cluster, epoch or version does not match.</exception>
     public static void Require(NodeHost host, ClusterSession session, string node, uint version, string cluster, Epoch epoch)
     {
         if (cluster != session.ClusterId)
         {
-            throw new RpcException(new Status(StatusCode.FailedPrecondition, $"The message is of cluster {cluster}, this node is of another."));
+            throw new RpcException(new Status(StatusCode.FailedPrecondition, $"The message is for cluster {cluster}, but this node belongs to another cluster."));
         }
 
-        // Before its version: one whose time is over must hear so in any.
+        // Checked before the version, because a peer from an old epoch must learn that whatever version it runs.
         if (epoch < session.Epoch)
         {
             throw new EpochOverException(new Status(StatusCode.FailedPrecondition, StartCheck.Over(epoch, session.Epoch, session.Parts)), session.Epoch);
@@ -33,18 +33,18 @@ internal static class SessionCheck
         {
             throw new RpcException(new Status(
                 StatusCode.FailedPrecondition,
-                $"The peer speaks protocol version {version}, this node {PeerProtocol.Oldest} to {PeerProtocol.Version}; upgrade the older one."));
+                $"The peer uses protocol version {version}, but this node supports {PeerProtocol.Oldest} to {PeerProtocol.Version}; upgrade the older one."));
         }
 
         if (epoch > session.Epoch)
         {
-            // One that we never elected with cannot end us by its word alone.
+            // Only a member of this node's configuration is trusted to retire it by announcing a later epoch.
             if (session is MemberSession && session.Configuration.All.Any(m => m.Node == node))
             {
                 _ = host.RetireAsync(session, StartCheck.Over(session.Epoch, epoch, session.Parts));
             }
 
-            throw new RpcException(new Status(StatusCode.Unavailable, $"This node is still of epoch {session.Epoch} and cannot go on so."));
+            throw new RpcException(new Status(StatusCode.Unavailable, $"This node is still in epoch {session.Epoch} and cannot continue."));
         }
     }
 }

@@ -5,7 +5,7 @@ using Pryvd.Peers.Links;
 
 namespace Pryvd.PeerPort;
 
-/// <summary>The called end of a stream: a program of this node for the one that calls.</summary>
+/// <summary>The receiving end of a stream, which connects the caller to a process on this node.</summary>
 internal sealed class StreamLink(StreamServer streams, PeerAccess access, ConnectionContext connection) : ILinkEnd
 {
     private readonly Stream _input = connection.Transport.Input.AsStream(leaveOpen: true);

@@ -1,9 +1,12 @@
 namespace Pryvd.Peers;
 
-/// <summary>How long the answer to a forwarded call is waited for; looked at now and then, so that a call that is answered soon costs no timer.</summary>
-/// <param name="LeaderMoved">A leader that froze or was cut off does not answer: once another leads, its answer is waited for <see cref="Grace"/> more, in which it may be under way.</param>
-/// <param name="Until">As of <see cref="Environment.TickCount64"/>.</param>
-/// <param name="Cancel">The caller does not wait any more.</param>
+/// <summary>
+/// How long to wait for the reply to a forwarded call. It is checked periodically, so that a fast call needs no timer of its own.
+/// </summary>
+/// <param name="LeaderMoved">Completes when another node leads. A frozen or partitioned leader never replies, so the call then
+/// waits only for <see cref="Grace"/>, in case the reply is in transit.</param>
+/// <param name="Until">The deadline, in terms of <see cref="Environment.TickCount64"/>.</param>
+/// <param name="Cancel">Cancelled when the caller stops waiting.</param>
 public readonly record struct CallPatience(Task LeaderMoved, long Until, CancellationToken Cancel)
 {
     public static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(300);

@@ -3,9 +3,8 @@ using Pryv.Consensus;
 
 namespace Pryvd.Peers;
 
-/// <summary>A refusal because the other one's epoch is over.</summary>
-/// <param name="why">Status and reason.</param>
-/// <param name="newer">The epoch of the one that refuses.</param>
+/// <summary>Rejects a peer whose epoch has ended.</summary>
+/// <param name="newer">The epoch of the rejecting node.</param>
 public sealed class EpochOverException(Status why, Epoch newer) : RpcException(why)
 {
     public Epoch Newer { get; } = newer;

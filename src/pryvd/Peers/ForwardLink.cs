@@ -9,8 +9,8 @@ using Pryvd.Peers.Links;
 namespace Pryvd.Peers;
 
 /// <summary>
-/// Forwarded calls to one node over one link. When it breaks the calls that wait are given up: whoever made them tries again, with the
-/// same request id.
+/// Forwards calls to one node over one link. If the link breaks, all pending calls fail, and their callers retry with the same
+/// request id.
 /// </summary>
 internal sealed class ForwardLink : IDisposable
 {
@@ -18,7 +18,7 @@ internal sealed class ForwardLink : IDisposable
     private const int MaxCallBytes = 6 * 1024 * 1024;
     private const int ReadBytes = 16 * 1024;
 
-    /// <summary>How exactly calls are given up.</summary>
+    /// <summary>The precision of call timeouts.</summary>
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(20);
 
     private readonly Channel<ForwardCall> _queue = Channel.CreateBounded<ForwardCall>(MaxWaiting);
@@ -31,7 +31,7 @@ internal sealed class ForwardLink : IDisposable
     private int _isWatching;
     private RpcException? _broken;
 
-    /// <param name="dial">Makes the connection; calls wait for it.</param>
+    /// <param name="dial">Opens the connection. Calls are queued until it is open.</param>
     public ForwardLink(Func<CancellationToken, Task<OpenLink>> dial)
     {
         _watch = new Timer(static link => ((ForwardLink)link!).Watch(), this, Timeout.Infinite, Timeout.Infinite);
@@ -39,7 +39,7 @@ internal sealed class ForwardLink : IDisposable
         _ = RunAsync(dial);
     }
 
-    /// <summary>Whether the link has ended; a new one is needed then.</summary>
+    /// <summary>Whether the link has closed and must be replaced.</summary>
     public bool IsBroken => Volatile.Read(ref _broken) is not null;
 
     /// <inheritdoc cref="ForwardLinks.CallAsync"/>
@@ -47,7 +47,7 @@ internal sealed class ForwardLink : IDisposable
     {
         if (request.CalculateSize() > MaxCallBytes)
         {
-            throw new RpcException(new Status(StatusCode.InvalidArgument, $"The request is too large to be handed to the leader; at most {MaxCallBytes} bytes are."));
+            throw new RpcException(new Status(StatusCode.InvalidArgument, $"The request is too large to be forwarded to the leader; the limit is {MaxCallBytes} bytes."));
         }
 
         var id = Interlocked.Increment(ref _id);
@@ -55,7 +55,7 @@ internal sealed class ForwardLink : IDisposable
         _waiting[id] = call;
         if (!_queue.Writer.TryWrite(new ForwardCall { Id = id, Request = request }))
         {
-            Fail(id, _broken ?? new RpcException(new Status(StatusCode.Unavailable, "too many calls wait for the leader")));
+            Fail(id, _broken ?? new RpcException(new Status(StatusCode.Unavailable, "too many calls are waiting for the leader")));
         }
         else if (Volatile.Read(ref _broken) is { } broken)
         {
@@ -88,12 +88,12 @@ internal sealed class ForwardLink : IDisposable
         }
         catch (Exception failure)
         {
-            // Whatever it is, it is of this connection: the next one may fare better.
+            // Any failure affects only this connection, and the next one may succeed.
             Break(new RpcException(new Status(StatusCode.Unavailable, failure.Message)));
         }
     }
 
-    /// <exception cref="RpcException">The leader takes no more calls.</exception>
+    /// <exception cref="RpcException">The leader has rejected the link.</exception>
     private void Take(ReadOnlySequence<byte> record)
     {
         var answer = ForwardAnswer.Parser.ParseFrom(record);
@@ -109,7 +109,7 @@ internal sealed class ForwardLink : IDisposable
         }
     }
 
-    /// <summary>One timer looks after all calls; while there are none it rests.</summary>
+    /// <summary>One timer checks all calls. It is stopped while there are none.</summary>
     private void KeepWatching()
     {
         if (Volatile.Read(ref _isWatching) == 0 && Interlocked.Exchange(ref _isWatching, 1) == 0)
@@ -147,7 +147,7 @@ internal sealed class ForwardLink : IDisposable
         _stop.Cancel();
         _watch.Dispose();
 
-        // Not here: whoever breaks it may hold what those who wait go on to ask for.
+        // Fail the calls on another thread, because this one may hold a lock that their continuations need.
         ThreadPool.UnsafeQueueUserWorkItem(static link => link.link.GiveUp(link.failure), (link: this, failure), preferLocal: false);
     }
 
@@ -171,8 +171,8 @@ internal sealed class ForwardLink : IDisposable
     {
         private long _movedAt;
 
-        /// <summary>Null while the answer may still come in time.</summary>
-        /// <param name="now">In milliseconds.</param>
+        /// <summary>Returns the exception to fail the call with, or null while the reply can still arrive in time.</summary>
+        /// <param name="now">The current time in milliseconds.</param>
         public Exception? WhyGiveUp(long now)
         {
             if (patience.Cancel.IsCancellationRequested)
@@ -191,7 +191,7 @@ internal sealed class ForwardLink : IDisposable
             }
 
             return _movedAt > 0 && now - _movedAt >= CallPatience.Grace.TotalMilliseconds
-                ? new RpcException(new Status(StatusCode.Unavailable, "another node leads"))
+                ? new RpcException(new Status(StatusCode.Unavailable, "the leader has changed"))
                 : null;
         }
     }

@@ -3,7 +3,7 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Peers;
 
-/// <summary>The link to the node that leads; when another leads, or it broke, a new one takes its place.</summary>
+/// <summary>Holds the link to the leader, and replaces it when the leader changes or the link breaks.</summary>
 public sealed class ForwardLinks(PeerChannels channels) : IDisposable
 {
     private readonly Lock _gate = new();
@@ -11,7 +11,8 @@ public sealed class ForwardLinks(PeerChannels channels) : IDisposable
     private ForwardLink? _link;
     private bool _closed;
 
-    /// <exception cref="RpcException">The link broke, and the call may have been carried out or not; or the session has ended.</exception>
+    /// <exception cref="RpcException">The link broke, so the call may or may not have been executed, or the session has
+    /// ended.</exception>
     /// <exception cref="TimeoutException">The leader did not answer in time.</exception>
     public Task<ForwardReply> CallAsync(PeerAt leader, ForwardRequest request, CallPatience patience) =>
         LinkTo(leader).CallAsync(request, patience);
@@ -46,5 +47,5 @@ public sealed class ForwardLinks(PeerChannels channels) : IDisposable
     }
 }
 
-/// <summary>A node and where its peer port is.</summary>
+/// <summary>A node and the address of its peer port.</summary>
 public sealed record PeerAt(string Node, string Address);

@@ -7,8 +7,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Peers;
 
 /// <summary>
-/// identity/peers.json: where the other nodes were last. Its only use is to find the cluster again when log and state
-/// are gone, or were never there.
+/// The file identity/peers.json, with the last known addresses of the other nodes. It is used only to find the cluster when the
+/// log and state are lost or do not exist yet.
 /// </summary>
 public sealed partial class PeerBook(string path, string ownNode)
 {
@@ -31,7 +31,9 @@ public sealed partial class PeerBook(string path, string ownNode)
     public void Remember(IEnumerable<Pryv.Internal.V1.PeerAddress> peers) => Write(
         [.. peers.Where(p => p.NodeId != ownNode).Select(p => new Entry(p.NodeId, p.Member, p.Address))]);
 
-    /// <summary>A file that is damaged is as good as none: it holds nothing that the cluster does not know, and is written anew.</summary>
+    /// <summary>
+    /// A damaged file is treated as missing. It holds nothing that the cluster does not know, and is rewritten.
+    /// </summary>
     private IReadOnlyList<Entry> ReadEntries()
     {
         try

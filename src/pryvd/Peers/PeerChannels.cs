@@ -11,12 +11,15 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Peers;
 
-/// <summary>Connections to peers under mutual TLS, one channel a node and address; the peer must show the node that is meant.</summary>
+/// <summary>
+/// Mutual TLS connections to peers, with one channel per node and address. The peer's certificate must identify the expected
+/// node.
+/// </summary>
 public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertificates judge, Action<PeerCheck> refused) : IDisposable
 {
     /// <summary>
-    /// A broken network swallows what is sent, and when it is mended TCP repeats it late: up to the time again that it was broken.
-    /// A new connection gets through at once, so one that does not answer for this long is given up.
+    /// After a network outage, TCP retransmits late, by up to the length of the outage. A new connection works at once, so a
+    /// connection that does not answer within this time is closed.
     /// </summary>
     private static readonly (TimeSpan Delay, TimeSpan Timeout) Ping = (TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3));
 
@@ -24,35 +27,34 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
     private CancellationTokenSource _linksEnd = new();
     private volatile bool _closed;
 
-    /// <summary>Nodes that are elsewhere than the addresses say that are asked for here.</summary>
+    /// <summary>The current addresses of nodes whose recorded address is outdated.</summary>
     public Whereabouts Places { get; } = new();
 
-    /// <param name="node">The node id that must answer; empty when any member will do.</param>
-    /// <param name="address">host:port.</param>
+    /// <param name="node">The id of the node that must answer, or empty to accept any member.</param>
+    /// <param name="address">The address as host:port.</param>
     public Peer.PeerClient Client(string node, string address) => new(Channel(node, Places.Of(node, address)[0]));
 
     /// <inheritdoc cref="Client"/>
     public ProgramStreams.ProgramStreamsClient Streams(string node, string address) => new PeerStreams(cancel => LinkAsync(node, address, PeerProtocol.Streams, cancel));
 
-    /// <exception cref="RpcException">The session that these belong to has ended.</exception>
+    /// <exception cref="RpcException">The session has ended.</exception>
     public GrpcChannel Channel(string node, string address)
     {
         var channel = _closed ? null : _channels.GetOrAdd((node, address), key => Open(key.Node, key.Address));
         if (_closed)
         {
-            // Closed meanwhile: what was opened after that must not stay.
+            // The channels were closed concurrently, so also close any that was opened since.
             CloseAll();
         }
 
         return _closed || channel is null ? throw Ended() : channel;
     }
 
-    /// <summary>A connection for a link. Disposing it ends it.</summary>
-    /// <param name="node">The node id that must answer.</param>
-    /// <param name="address">host:port.</param>
-    /// <param name="protocol">What the link is for.</param>
-    /// <param name="cancel">Gives up.</param>
-    /// <exception cref="RpcException">The node cannot be reached, another one answers, or the session that these belong to has ended.</exception>
+    /// <summary>Opens a connection for a link.</summary>
+    /// <param name="node">The id of the node that must answer.</param>
+    /// <param name="address">The address as host:port.</param>
+    /// <param name="protocol">The protocol to negotiate.</param>
+    /// <exception cref="RpcException">The node is unreachable, a different node answered, or the session has ended.</exception>
     public async Task<OpenLink> LinkAsync(string node, string address, SslApplicationProtocol protocol, CancellationToken cancel)
     {
         var end = _linksEnd.Token;
@@ -61,14 +63,14 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
         return new OpenLink(stream, end, source);
     }
 
-    /// <summary>No more connections are made.</summary>
+    /// <summary>Closes all connections and prevents new ones.</summary>
     public void Dispose()
     {
         _closed = true;
         CloseAll();
     }
 
-    /// <summary>Connections made with the former certificate end; the next calls use the new one.</summary>
+    /// <summary>Closes the connections that use the previous certificate. Later calls use the new one.</summary>
     public void Renew() => CloseAll();
 
     private static RpcException Ended() => new(new Status(StatusCode.Unavailable, "this node's session has ended"));

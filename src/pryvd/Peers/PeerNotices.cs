@@ -3,29 +3,38 @@ using Grpc.Core;
 
 namespace Pryvd.Peers;
 
-/// <summary>What went wrong last with each peer, for status and logs.</summary>
+/// <summary>The last error for each peer, for status output and logs.</summary>
 public sealed class PeerNotices
 {
-    /// <summary>A node that restarts, or has just joined, is away for less. Nobody needs to hear of that.</summary>
+    /// <summary>
+    /// Shorter outages are not reported, because they are normal for a node that is restarting or has just joined.
+    /// </summary>
     public static readonly TimeSpan Restart = TimeSpan.FromSeconds(15);
 
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<string, Trouble> _last = new();
 
-    /// <summary>Peers that answered and refused us, with their reasons.</summary>
+    /// <summary>The peers that answered but rejected this node, with their reasons.</summary>
     public IEnumerable<(string Node, string Reason)> Refusals =>
         _last.Where(p => p.Value.Notice.Refused).Select(p => (p.Key, p.Value.Notice.Reason));
 
-    /// <summary>Why a peer cannot be reached from here; empty when it can, or nobody tried.</summary>
+    /// <summary>
+    /// Returns the reason why a peer is unreachable, or an empty string if it is reachable or has not been contacted.
+    /// </summary>
     public string Of(string node) => _last.GetValueOrDefault(node)?.Notice.Reason ?? "";
 
-    /// <summary>Why a peer does not take this node for one of the cluster any more; null when none says so.</summary>
+    /// <summary>
+    /// The reason why a peer no longer accepts this node as part of the cluster, or null if no peer has denied it.
+    /// </summary>
     public string? Denial => _last.Values.FirstOrDefault(trouble => trouble.Notice.Denied)?.Notice.Reason;
 
-    /// <summary>What a node that was taken out of the cluster has of instances that live elsewhere; empty for nothing.</summary>
+    /// <summary>
+    /// Describes the data that this node, after its removal from the cluster, still has of instances that now run elsewhere.
+    /// Empty if there is none.
+    /// </summary>
     public string LeftHomes { get; set; } = "";
 
-    /// <returns>Whether a person should hear of it now: it is news, and a refusal or no short absence.</returns>
+    /// <returns>Whether to report the error now: it is new, and it is a rejection or a long outage.</returns>
     public bool Put(string node, PeerNotice notice, TimeProvider clock)
     {
         lock (_gate)
@@ -43,16 +52,16 @@ public sealed class PeerNotices
 
     public void Clear(string node) => _last.TryRemove(node, out _);
 
-    /// <param name="Begun">Since when nothing has come through, as attempts that followed each other showed.</param>
-    /// <param name="Seen">The last attempt.</param>
-    /// <param name="Told">What a person has heard of it.</param>
+    /// <param name="Begun">The start of the current series of failed attempts.</param>
+    /// <param name="Seen">The time of the last attempt.</param>
+    /// <param name="Told">The error that was last reported.</param>
     private sealed record Trouble(PeerNotice Notice, long Begun, long Seen, PeerNotice? Told);
 }
 
-/// <summary>What went wrong with a peer.</summary>
-/// <param name="Reason">In words.</param>
-/// <param name="Refused">It answered, and refused us.</param>
-/// <param name="Denied">It refused us for who we are: our certificate is none of the cluster's, or no longer.</param>
+/// <summary>An error in communicating with a peer.</summary>
+/// <param name="Refused">The peer answered but rejected the request.</param>
+/// <param name="Denied">The peer rejected this node's identity: the certificate is not, or no longer, valid in the
+/// cluster.</param>
 public sealed record PeerNotice(string Reason, bool Refused, bool Denied)
 {
     public static PeerNotice Of(Exception failure, string reason)

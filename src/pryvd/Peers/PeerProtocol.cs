@@ -4,30 +4,33 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Peers;
 
-/// <summary>The version of what nodes say to each other, and its bounds.</summary>
+/// <summary>The version and limits of the protocol between nodes.</summary>
 public static class PeerProtocol
 {
-    /// <summary>Raised when a frame means something new; a node speaks with nodes of this and the previous version.</summary>
+    /// <summary>Incremented when the meaning of a frame changes. A node supports this version and the previous one.</summary>
     public const uint Version = 1;
 
     public const uint Oldest = 1;
 
-    /// <summary>What a connection for consensus messages is negotiated as (ALPN); all others speak HTTP/2. The number is that of its records.</summary>
+    /// <summary>
+    /// The ALPN name of connections for consensus messages. The number is the version of the record format. Connections that are
+    /// not links use HTTP/2.
+    /// </summary>
     public static readonly SslApplicationProtocol Messages = new("pryvd-link/1");
 
-    /// <summary>What a connection for calls to the leader is negotiated as.</summary>
+    /// <summary>The ALPN name of connections for calls to the leader.</summary>
     public static readonly SslApplicationProtocol Calls = new("pryvd-calls/1");
 
-    /// <summary>What the connection of one stream is negotiated as.</summary>
+    /// <summary>The ALPN name of a connection that carries one stream.</summary>
     public static readonly SslApplicationProtocol Streams = new("pryvd-stream/1");
 
     /// <summary>The largest message on the peer port, in bytes.</summary>
     public const int MaxMessageBytes = 8 * 1024 * 1024;
 
-    /// <summary>What a link begins with whose messages may be answered at <paramref name="address"/>.</summary>
+    /// <summary>Creates the opening record of a link whose messages can be answered at <paramref name="address"/>.</summary>
     public static LinkOpening OpeningOf(LogIdentity own, string address) => new(QuestionOf(own)) { Member = own.Member.Value, Address = address };
 
-    /// <summary>What a link begins with that is opened only to ask.</summary>
+    /// <summary>Creates the opening record of a link that is opened only for a query.</summary>
     public static LinkOpening QuestionOf(LogIdentity own) => new()
     {
         ProtocolVersion = Version,
@@ -35,10 +38,10 @@ public static class PeerProtocol
         Epoch = own.Epoch.Value,
     };
 
-    /// <summary>What a link begins with that asks whether a node may go on.</summary>
-    /// <param name="own">Whose log it has.</param>
-    /// <param name="run">Of its daemon.</param>
-    /// <param name="address">Where it would be reached.</param>
+    /// <summary>Creates the opening record of a link that asks whether a node may start.</summary>
+    /// <param name="own">The identity of the node's log.</param>
+    /// <param name="run">The id of this run of its daemon.</param>
+    /// <param name="address">The address at which the node would be reachable.</param>
     public static LinkOpening StartOf(LogIdentity own, string run, string address) =>
         new(QuestionOf(own)) { Start = new StartQuestion { Run = run, Address = address, Member = own.Member.Value } };
 

@@ -4,7 +4,7 @@ using Pryvd.Peers.Links;
 
 namespace Pryvd.Peers;
 
-/// <summary>Streams from another node, each on a connection of its own, which ends with the call.</summary>
+/// <summary>Opens streams to another node. Each uses its own connection, which is closed when the call ends.</summary>
 internal sealed class PeerStreams(Func<CancellationToken, Task<OpenLink>> dial) : ProgramStreams.ProgramStreamsClient
 {
     public override AsyncDuplexStreamingCall<StreamPiece, StreamPiece> Join(CallOptions options)

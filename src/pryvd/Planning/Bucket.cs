@@ -3,42 +3,42 @@ namespace Pryvd.Planning;
 /// <summary>What a plan does with an instance. Each instance is in exactly one bucket.</summary>
 public enum Bucket
 {
-    /// <summary>Everything is as it should be.</summary>
+    /// <summary>The instance is in its desired state.</summary>
     Keep,
 
-    /// <summary>It does not exist and should not: its component is stopped.</summary>
+    /// <summary>The instance should not run and does not, because its component is stopped.</summary>
     Ignore,
 
-    /// <summary>It is surplus and does not run, so its assignment is removed.</summary>
+    /// <summary>The instance is surplus and not running, so its assignment is removed.</summary>
     Remove,
 
-    /// <summary>It should not run there.</summary>
+    /// <summary>The instance should not run on its current node.</summary>
     Stop,
 
-    /// <summary>Its node is dead or gone and has no data of it, so another node gets it.</summary>
+    /// <summary>The instance's node is dead or removed and holds none of its data, so it is assigned to another node.</summary>
     ReplaceFromDead,
 
-    /// <summary>It takes the place of its primary, which cannot go on.</summary>
+    /// <summary>The replica takes over from a primary that has failed.</summary>
     Promote,
 
-    /// <summary>It has no node yet.</summary>
+    /// <summary>The instance has no node yet.</summary>
     Place,
 
-    /// <summary>Its node is being emptied, or does not fit its new spec.</summary>
+    /// <summary>The instance's node is draining or does not fit its new spec.</summary>
     Move,
 
-    /// <summary>It is stopped and should run again.</summary>
+    /// <summary>The instance is stopped and should run again.</summary>
     Start,
 
-    /// <summary>It runs an older spec.</summary>
+    /// <summary>The instance runs an older spec.</summary>
     Update,
 
-    /// <summary>Its data is on a node that is away or being emptied (R3).</summary>
+    /// <summary>The instance's data is on a node that is unavailable or draining (R3).</summary>
     WaitForHome,
 
-    /// <summary>Its data is lost, and a person must decide (invariant 11).</summary>
+    /// <summary>The instance's data is lost, and an operator must decide (invariant 11).</summary>
     Lost,
 
-    /// <summary>Something must end or begin first.</summary>
+    /// <summary>The instance waits for something else to stop or start first.</summary>
     Wait,
 }

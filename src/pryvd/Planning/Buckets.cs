@@ -6,7 +6,9 @@ using Pryvd.Operations;
 
 namespace Pryvd.Planning;
 
-/// <summary>Puts every existing or wanted instance into a bucket. Each is judged on its own, so the order does not matter.</summary>
+/// <summary>
+/// Classifies every existing or desired instance into a bucket. Each is classified independently, so the order does not matter.
+/// </summary>
 internal static class Buckets
 {
     public static List<Sorted> Of(PlanInput input)
@@ -41,12 +43,16 @@ internal static class Buckets
         return held.Count == 0 ? sorted : [.. sorted.Select(item => held.TryGetValue(item.Instance, out var job) ? OfJob(item, job) : item)];
     }
 
-    /// <summary>Whatever should become of it otherwise: the job sees that, too, and ends.</summary>
-    private static Sorted OfJob(Sorted item, Job job) => item with { Bucket = Bucket.Wait, Why = $"job {job.Id} ({job.Kind}) works with it; 'pryvd job watch {job.Id}' follows that" };
+    /// <summary>
+    /// An instance that a job has locked waits. If something else should happen to it, the job sees that too and ends.
+    /// </summary>
+    private static Sorted OfJob(Sorted item, Job job) => item with { Bucket = Bucket.Wait, Why = $"job {job.Id} ({job.Kind}) is working on it; 'pryvd job watch {job.Id}' shows the progress" };
 
     public static bool IsSurplus(Component component, InstanceId instance) => component.Deleting || !component.Spec.Has(instance);
 
-    /// <summary>Whether another node may get it: neither the spec that it runs nor the present one ties it to its home.</summary>
+    /// <summary>
+    /// Whether the instance may be assigned to another node: neither its running spec nor the current one ties it to its home.
+    /// </summary>
     public static bool IsMovable(Component component, Assignment assignment) =>
         !component.Spec.OnEachNode && assignment.Spec.MayRunElsewhere && (assignment.Spec.Exclusive || !component.Spec.Exclusive);
 
@@ -78,9 +84,9 @@ internal static class Buckets
             : WhenStopped(input, component, assignment, Bucket.Remove, why);
     }
 
-    /// <summary>Shown in the plan, so that somebody who lowers a count knows beforehand what happens to the data.</summary>
+    /// <summary>Shown in the plan, so that an operator who lowers a count knows in advance what happens to the data.</summary>
     private static string DataLeft(PlanInput input, Assignment assignment) => assignment is { Spec.KeepsData: true, HomeMade: true }
-        ? $"; its data stays on node {input.NameOf(assignment.Node)} in homes/{assignment.Instance}, and a later {assignment.Instance} goes on with it{UsersLeft(input, assignment.Instance)}"
+        ? $"; its data stays on node {input.NameOf(assignment.Node)} in homes/{assignment.Instance}, and a later {assignment.Instance} continues with it{UsersLeft(input, assignment.Instance)}"
         : "";
 
     private static string UsersLeft(PlanInput input, InstanceId instance) => input.State.UserCounts.TryGetValue(instance, out var users)
@@ -135,15 +141,15 @@ internal static class Buckets
 
         if (assignment.Role == InstanceRole.Follower && !component.Stopped && input.Running.Assignments.PrimaryOf(assignment.Instance) is { } primary && IsAway(input, primary))
         {
-            return new Sorted(assignment.Instance, component, assignment, Bucket.Wait, $"node {node} was taken out of the cluster, and {primary.Instance}, from which it would copy its data, does not run");
+            return new Sorted(assignment.Instance, component, assignment, Bucket.Wait, $"node {node} was removed from the cluster, and {primary.Instance}, from which it would copy its data, is not running");
         }
 
         return component.Stopped
             ? new Sorted(assignment.Instance, component, assignment, Bucket.Ignore, $"component {component.Name} is stopped")
-            : WhenLeaseEnded(input, component, assignment, Bucket.ReplaceFromDead, $"node {node} was taken out of the cluster");
+            : WhenLeaseEnded(input, component, assignment, Bucket.ReplaceFromDead, $"node {node} was removed from the cluster");
     }
 
-    /// <summary>A machine that joined again still has what its former node had.</summary>
+    /// <summary>A machine that has rejoined still has the data of its previous node.</summary>
     private static string Found(PlanInput input, InstanceId instance) =>
         input.State.Nodes.Living.FirstOrDefault(node => input.View.Find(node.Id)?.Homes.Instances.Contains(instance) == true) is { } holder
             ? $"; node {holder.Name} has a copy of it in its data folder, in homes/{instance}"
@@ -178,8 +184,8 @@ internal static class Buckets
         ({ } keeper, HomePolicy.Standby) when CleanShutdown.LacksLastWrites(input.State, held, input.StandbyOf(held)) =>
             $"the machine was shut down, and the standby on node {input.NameOf(keeper)} lacks the last writes. Start the machine, "
             + $"or accept the loss with 'pryvd component failover {held.Instance}'",
-        ({ } keeper, HomePolicy.Standby) => $"it goes on with its standby on node {input.NameOf(keeper)} when that has lasted for {JobText.Time(TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs))}",
-        ({ } keeper, _) => $"its home policy is to wait until the node is back. 'pryvd component failover {held.Instance}' lets it go on with its standby on node {input.NameOf(keeper)}",
+        ({ } keeper, HomePolicy.Standby) => $"it fails over to its standby on node {input.NameOf(keeper)} when that has lasted for {JobText.Time(TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs))}",
+        ({ } keeper, _) => $"its home policy is to wait until the node is back. 'pryvd component failover {held.Instance}' fails it over to its standby on node {input.NameOf(keeper)}",
         _ => "its home policy is to wait until the node is back",
     };
 
@@ -219,12 +225,12 @@ internal static class Buckets
         return new Sorted(assignment.Instance, component, assignment, Bucket.Keep, assignment.Reason);
     }
 
-    /// <summary>The bucket once the instance has ended on a living node.</summary>
+    /// <summary>Returns the given bucket once the instance has stopped on an active node, and a wait until then.</summary>
     public static Sorted WhenStopped(PlanInput input, Component component, Assignment assignment, Bucket then, string why) => input.IsStopped(assignment)
         ? WhenLeaseEnded(input, component, assignment, then, why)
-        : new Sorted(assignment.Instance, component, assignment, Bucket.Wait, $"{why}: waits until node {input.NameOf(assignment.Node)} says that it has stopped");
+        : new Sorted(assignment.Instance, component, assignment, Bucket.Wait, $"{why}: waiting until node {input.NameOf(assignment.Node)} reports that it has stopped");
 
-    /// <summary>What is waited for until a primary has ended for certain; null when it has.</summary>
+    /// <summary>Returns the wait until a primary is certain to have stopped, or null once it has.</summary>
     public static Sorted? WhenEnded(PlanInput input, Sorted primary, string why)
     {
         var held = primary.Assignment!;
@@ -235,5 +241,5 @@ internal static class Buckets
     private static Sorted WhenLeaseEnded(PlanInput input, Component component, Assignment assignment, Bucket then, string why) => input.LeaseHasEnded(assignment)
         ? new Sorted(assignment.Instance, component, assignment, then, why)
         : new Sorted(
-            assignment.Instance, component, assignment, Bucket.Wait, $"{why}: waits until the lease of node {input.NameOf(assignment.Node)} has ended for certain", ByTime: true);
+            assignment.Instance, component, assignment, Bucket.Wait, $"{why}: waiting until the lease of node {input.NameOf(assignment.Node)} is certain to have expired", ByTime: true);
 }

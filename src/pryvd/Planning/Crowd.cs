@@ -2,7 +2,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Planning;
 
-/// <summary>Where the instances of one component are, by node and by failure domain.</summary>
+/// <summary>Counts the instances of one component per node and per failure domain.</summary>
 internal sealed class Crowd(IReadOnlyList<string> spread)
 {
     private readonly Dictionary<NodeId, int> _nodes = [];
@@ -20,12 +20,12 @@ internal sealed class Crowd(IReadOnlyList<string> spread)
 
     public int On(NodeSlot slot) => _nodes.GetValueOrDefault(slot.Node.Id);
 
-    /// <summary>For each failure domain, the smallest number of instances that one of its values has.</summary>
-    /// <param name="values">The distinct values of each.</param>
+    /// <summary>Returns, for each failure domain, the lowest instance count among its values.</summary>
+    /// <param name="values">The distinct values of each domain.</param>
     public int[] LeastIn(IReadOnlyList<string>[] values) =>
         [.. _domains.Select((domain, i) => domain.Count < values[i].Count ? 0 : values[i].Min(value => domain.GetValueOrDefault(value)))];
 
-    /// <param name="position">Of the failure domain in the spread.</param>
+    /// <param name="position">The index of the failure domain in the spread.</param>
     public int In(int position, string domain) => _domains[position].GetValueOrDefault(domain);
 
     public IReadOnlyList<int> In(string[] domains) => domains.Length == 0 ? [] : [.. domains.Select((domain, i) => In(i, domain))];

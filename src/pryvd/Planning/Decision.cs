@@ -12,28 +12,30 @@ public enum DecisionAction
     Start,
     Remove,
 
-    /// <summary>It is started again where it is.</summary>
+    /// <summary>Restarts the instance on its node.</summary>
     Restart,
 
-    /// <summary>Its version is verified there.</summary>
+    /// <summary>Verifies the instance's version on its node.</summary>
     Verify,
 
-    /// <summary>It becomes the primary, and who was follows it.</summary>
+    /// <summary>Makes the replica the primary, and the previous primary a follower.</summary>
     Promote,
 
-    /// <summary>It has all that its primary has, so it may take over.</summary>
+    /// <summary>Records that the replica has all of its primary's data, so it may take over.</summary>
     InSync,
 
-    /// <summary>Its primary goes on without it, so it may not.</summary>
+    /// <summary>Records that the primary continues without the replica, so the replica may not take over.</summary>
     OutOfSync,
 
-    /// <summary>It is over, and nobody takes over before other copies were heard.</summary>
+    /// <summary>
+    /// Records that the primary has failed, and that no replica takes over until the other replicas have reported.
+    /// </summary>
     Await,
 
-    /// <summary>It starts with other ports.</summary>
+    /// <summary>Restarts the instance with different ports.</summary>
     Ports,
 
-    /// <summary>Another node keeps its standby, or none does any more.</summary>
+    /// <summary>Assigns the instance's standby to another node, or removes it.</summary>
     Standby,
 
     /// <summary>Its pre-update copy exists, so the new version may start.</summary>
@@ -43,7 +45,10 @@ public enum DecisionAction
     StandbyReady,
 }
 
-/// <summary>One change of one instance, specific enough to be carried out without another decision. It names the versions of the records from which it was made (O4, O5).</summary>
+/// <summary>
+/// One change to one instance, specific enough to be carried out without a further decision. It carries the versions of the
+/// records that it was based on (O4, O5).
+/// </summary>
 public sealed record Decision
 {
     public required InstanceId Instance { get; init; }
@@ -52,10 +57,12 @@ public sealed record Decision
 
     public required Bucket Bucket { get; init; }
 
-    /// <summary>The node that gets the instance, or its standby (empty for none); for other actions the node that has it.</summary>
+    /// <summary>
+    /// The node that gets the instance or its standby (empty for no standby). For other actions, the instance's current node.
+    /// </summary>
     public required NodeId Node { get; init; }
 
-    /// <summary>For place, update and ports: the numbers of its ports by name.</summary>
+    /// <summary>The port numbers by name, for the actions Place, Update and Ports.</summary>
     public IReadOnlyDictionary<string, int> Ports { get; init; } = NoPorts;
 
     public required string Reason { get; init; }
@@ -65,13 +72,13 @@ public sealed record Decision
     /// <summary>Zero when there was no assignment.</summary>
     public required LogIndex AssignmentChanged { get; init; }
 
-    /// <summary>For place and standby.</summary>
+    /// <summary>The version of the node's record, for the actions Place and Standby.</summary>
     public LogIndex NodeChanged { get; init; } = LogIndex.Zero;
 
     /// <summary>For copy kept: the time of the copy.</summary>
     public long CopyMomentMs { get; init; }
 
-    /// <summary>For promote and what is said of followers: the primary; null for none.</summary>
+    /// <summary>The primary, for Promote and for decisions about followers. Otherwise null.</summary>
     public Assignment? Primary { get; init; }
 
     private static readonly IReadOnlyDictionary<string, int> NoPorts = new SortedDictionary<string, int>(StringComparer.Ordinal);

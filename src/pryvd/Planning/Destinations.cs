@@ -6,17 +6,16 @@ using Pryvd.Operations;
 
 namespace Pryvd.Planning;
 
-/// <summary>Chooses the node that an instance moves to with its data, as it would be placed there if it were new.</summary>
+/// <summary>Chooses the node that an instance moves to with its data, by the same rules as for placing a new instance.</summary>
 public static class Destinations
 {
-    /// <param name="input">The cluster as it is.</param>
-    /// <param name="held">The instance where it is now, which is no destination.</param>
-    /// <param name="wanted">The node that it shall go to; null for the best one.</param>
+    /// <param name="held">The instance's current assignment. Its node is excluded.</param>
+    /// <param name="wanted">The requested node, or null for the best one.</param>
     public static Destination Of(PlanInput input, Assignment held, NodeId? wanted)
     {
         if (input.Running.Components.GetValueOrDefault(held.Instance.Component) is not { } component)
         {
-            return Destination.None("its component is gone");
+            return Destination.None("its component no longer exists");
         }
 
         var draft = new PlanDraft(OpenForFailover(Without(input, held.Node), held, wanted));
@@ -28,17 +27,22 @@ public static class Destinations
         }
 
         var best = (wanted ?? Keeper(draft, held, spec)) is { } chosen ? new Candidate(draft.Pool.Find(chosen)!, 0, []) : search.Best(held.Instance, parallel: null);
-        return best is null ? Destination.None($"{search.WhyNone(held.Instance, parallel: null)}{Staying(held, spec)}")
-            : search.Take(best, held.Instance) is { } ports ? new Destination(best.Slot.Node, ports, "")
+        if (best is null)
+        {
+            return Destination.None($"{search.WhyNone(held.Instance, parallel: null)}{Staying(held, spec)}");
+        }
+
+        return search.Take(best, held.Instance) is { } ports
+            ? new Destination(best.Slot.Node, ports, "")
             : Destination.None($"node {best.Slot.Node.Name} has no port left in the range of the cluster");
     }
 
-    /// <summary>The node that has most of the data already, because it keeps the standby; null where it cannot take the instance.</summary>
+    /// <summary>Returns the standby node, which already has most of the data, or null if it cannot take the instance.</summary>
     private static NodeId? Keeper(PlanDraft draft, Assignment held, ComponentSpec spec) =>
         held.Standby is { } keeper && draft.Pool.Find(keeper) is { } slot && Obstacle.Of(slot, spec, held.Instance, parallel: null) is null ? keeper : null;
 
     private static string Staying(Assignment held, ComponentSpec spec) =>
-        ReferenceEquals(spec, held.Spec) ? "" : $". {held.Instance} stays where '{Tags.Text(spec.Constraints[^1])}' holds, as 'stays_in' says; --may-leave lets it go";
+        ReferenceEquals(spec, held.Spec) ? "" : $". {held.Instance} must stay on nodes with '{Tags.Text(spec.Constraints[^1])}' because of 'stays_in'; --may-leave overrides that";
 
     /// <summary>For a failover, the node with the standby counts as ready while it is cordoned or being drained.</summary>
     private static PlanInput OpenForFailover(PlanInput input, Assignment held, NodeId? wanted)

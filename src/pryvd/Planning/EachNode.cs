@@ -4,11 +4,14 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>Components with an instance on each node: which instances there are follows from the nodes.</summary>
+/// <summary>Plans components with one instance per node, whose set of instances follows from the nodes.</summary>
 internal static class EachNode
 {
-    /// <summary>Nodes that suit the component and have no instance of it, with the one that they get. Where one left its data, it comes back under its number.</summary>
-    /// <param name="view">What nodes say of themselves; null where only the records are known.</param>
+    /// <summary>
+    /// Returns the suitable nodes that have no instance of the component, each with the instance that it gets. A node with an
+    /// earlier instance's data gets that instance number again.
+    /// </summary>
+    /// <param name="view">The nodes' reports, or null if only the records are available.</param>
     public static IEnumerable<(InstanceId Instance, Node Node)> Missing(ClusterState state, ComponentSpec spec, ClusterView? view)
     {
         var held = state.Running.Assignments.Of(spec.Name).ToList();
@@ -38,12 +41,12 @@ internal static class EachNode
         }
     }
 
-    /// <summary>Why an instance is not needed where it is; null when it is.</summary>
+    /// <summary>Returns the reason why an instance is not needed on its node, or null if it is needed.</summary>
     public static string? WhyNot(PlanInput input, Component component, Assignment held)
     {
         if (input.State.Nodes.Find(held.Node) is not { IsGone: false } node)
         {
-            return $"node {input.NameOf(held.Node)} was taken out of the cluster";
+            return $"node {input.NameOf(held.Node)} was removed from the cluster";
         }
 
         if (input.Running.Assignments.On(held.Node).FirstOrDefault(other => other.Instance.Component == component.Name) is { } first && first != held)
@@ -51,11 +54,11 @@ internal static class EachNode
             return $"{component.Name} has one instance on each node, and {first.Instance} is on node {node.Name}";
         }
 
-        // What a node reports may count as a tag, so one that has not reported yet cannot be judged.
+        // A node's report can contain tags, so a node that has not reported yet cannot be evaluated.
         return input.View.Find(node.Id) is { } view && Misfit(node, component.Spec, view) is { } misfit ? $"node {node.Name} does not suit {component.Name}: {misfit}" : null;
     }
 
-    /// <summary>Places the missing ones. They come first, since each has one node alone.</summary>
+    /// <summary>Places the missing instances. They are placed first, because each can run on only one node.</summary>
     public static void Place(PlanDraft draft)
     {
         foreach (var component in draft.Input.Running.Components.Values.Where(item => item is { Spec.OnEachNode: true, Stopped: false, Deleting: false }))

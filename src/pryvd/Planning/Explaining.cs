@@ -4,10 +4,13 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>Puts a plan and what it was made from into words.</summary>
+/// <summary>Explains a plan and its inputs in words.</summary>
 public static class Explaining
 {
-    /// <summary>Every node, why it is taken or not, and what comes next; null when there is no such instance and none is wanted.</summary>
+    /// <summary>
+    /// Lists every node, why it was or was not chosen, and what happens next. Returns null if the instance neither exists nor is
+    /// desired.
+    /// </summary>
     public static Explanation? Of(PlanInput input, InstanceId instance)
     {
         var draft = new PlanDraft(input);
@@ -28,8 +31,8 @@ public static class Explaining
     internal static string WhyTaken(Candidate best)
     {
         var spread = best.OnNode == 0
-            ? "none of its component is there"
-            : $"{best.OnNode} of its component {(best.OnNode == 1 ? "is" : "are")} there, and fewer nowhere";
+            ? "no instance of its component is there"
+            : $"{best.OnNode} of its component {(best.OnNode == 1 ? "is" : "are")} there, and no node has fewer";
         return $"node {best.Slot.Node.Name} fits best: {spread}, {Free(best.Slot)}";
     }
 
@@ -83,14 +86,14 @@ public static class Explaining
     }
 }
 
-/// <summary>How a node suits an instance.</summary>
-/// <param name="Taken">Whether the node has the instance, or gets it by the plan.</param>
-/// <param name="Score">Higher is better; 0 when it is not possible.</param>
-/// <param name="Reasons">The most important first.</param>
+/// <summary>How well a node suits an instance.</summary>
+/// <param name="Taken">Whether the node has the instance or gets it in the plan.</param>
+/// <param name="Score">Higher is better. It is 0 if the node cannot take the instance.</param>
+/// <param name="Reasons">The most important reason comes first.</param>
 public sealed record NodeVerdict(Node Node, bool Taken, bool Possible, int Score, IReadOnlyList<string> Reasons);
 
-/// <summary>Why an instance is where it is, or is not (R4, O5).</summary>
-/// <param name="Nodes">Those that are possible first, the best first.</param>
-/// <param name="Next">What the plan does next for it, or what it waits for.</param>
-/// <param name="NeedsPerson">Nothing that the cluster does by itself ends that soon.</param>
+/// <summary>Explains where an instance is placed, or why it is not (R4, O5).</summary>
+/// <param name="Nodes">Eligible nodes first, sorted from best to worst.</param>
+/// <param name="Next">The plan's next actions for the instance, or what it waits for.</param>
+/// <param name="NeedsPerson">Whether the wait will not end soon without an operator.</param>
 public sealed record Explanation(InstanceId Instance, Assignment? Assignment, IReadOnlyList<NodeVerdict> Nodes, IReadOnlyList<string> Next, bool NeedsPerson);

@@ -9,12 +9,12 @@ using Pryvd.Operations;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Finds instances whose primary cannot go on, and the copy that takes its place (H3): the one that is furthest. It takes over when the primary has ended for
-/// certain (invariant 7).
+/// Finds instances whose primary has failed, and chooses the most up-to-date replica to take over (H3). The replica takes over
+/// once the primary is certain to have stopped (invariant 7).
 /// </summary>
 internal static class Failover
 {
-    /// <summary>The same instances. Those that a change of roles is about are in other buckets.</summary>
+    /// <summary>Returns the same instances, with different buckets for those affected by a role change.</summary>
     public static List<Sorted> Of(PlanInput input, List<Sorted> sorted)
     {
         var busy = JobRules.Held(input.State);
@@ -38,7 +38,7 @@ internal static class Failover
         var healthy = copies.Where(item => item.Assignment!.Role == InstanceRole.Follower && Succession.IsThere(input.State, item.Assignment)).ToList();
         if (healthy.Count == 0)
         {
-            // One that is only stopped starts again.
+            // A primary that is merely stopped is started again.
             return primary.Bucket == Bucket.Start ? [] : [primary with { Why = $"{primary.Why}; no other copy is healthy, so none takes over" }];
         }
 
@@ -49,24 +49,29 @@ internal static class Failover
             return [obstacle is null ? primary with { Bucket = Bucket.Stop, Why = $"{why}: it is stopped, and another copy takes over" } : primary with { Bucket = Bucket.Wait, Why = $"{why}; {obstacle}" }];
         }
 
-        return Buckets.WhenEnded(input, primary, why) is { } waiting ? [waiting]
-            : telling.Count == 0 ? TakeOver(input, primary with { Bucket = Bucket.Wait }, healthy[0], why, "it is the first healthy copy")
+        if (Buckets.WhenEnded(input, primary, why) is { } waiting)
+        {
+            return [waiting];
+        }
+
+        return telling.Count == 0
+            ? TakeOver(input, primary with { Bucket = Bucket.Wait }, healthy[0], why, "it is the first healthy copy")
             : Choose(input, primary, telling, why, obstacle);
     }
 
     private static IEnumerable<Sorted> Choose(PlanInput input, Sorted primary, List<Sorted> telling, string why, string? obstacle)
     {
-        // What a copy said before the primary had ended may be less than it has now.
+        // A position that a replica reported before the primary stopped may be outdated.
         var (held, waiting) = (primary.Assignment!, primary with { Bucket = Bucket.Wait });
         var since = LogIndex.Max(held.Changed, input.State.Nodes.Find(held.Node)?.Changed ?? LogIndex.Zero);
         if (telling.Find(item => input.PositionOf(item.Assignment!) is not { } told || told.Applied < since.Value) is { } silent)
         {
-            return [waiting with { Why = $"{why}: waits until {silent.Instance} has said how far it is", ByTime = true }];
+            return [waiting with { Why = $"{why}: waiting until {silent.Instance} has reported its position", ByTime = true }];
         }
 
         if (obstacle is not null)
         {
-            // At first a copy may only restart, or have no answer for a moment: it is looked at again at once.
+            // Early on, a replica may just be restarting or briefly unable to answer, so the plan is re-evaluated soon.
             var isEarly = input.View.SilenceOf(held.Node, input.Now) < 2 * input.Timing.Dead;
             return primary.Bucket == Bucket.Start ? [] : [waiting with { Why = $"{why}; {obstacle}", ByTime = isEarly, IsAwaiting = !isEarly }];
         }
@@ -75,36 +80,51 @@ internal static class Failover
         return TakeOver(input, waiting, heir, why, At(input, held, input.PositionOf(heir.Assignment!)!.Value!.Value));
     }
 
-    /// <summary>A node that has just missed some reports may have the furthest copy, or be dead as well: it is waited for until that is known.</summary>
+    /// <summary>
+    /// A node that has just missed some reports may be briefly delayed or dead as well, so the takeover waits until that is
+    /// known.
+    /// </summary>
     private static IEnumerable<Sorted> TakeOver(PlanInput input, Sorted primary, Sorted heir, string why, string merit) => Health.Judge.LivenessOf(heir.Assignment!.Node, input.View, input.Timing, input.Now) != Liveness.Alive
-        ? [primary with { Why = $"{why}: waits until node {input.NameOf(heir.Assignment.Node)} with {heir.Instance} reports again, or is unreachable", ByTime = true }]
-        : [primary with { Why = $"{why}; {heir.Instance} takes over" }, heir with { Bucket = Bucket.Promote, Why = $"{primary.Instance} is over: {why}; {merit}" }];
+        ? [primary with { Why = $"{why}: waiting until node {input.NameOf(heir.Assignment.Node)} with {heir.Instance} reports again, or is unreachable", ByTime = true }]
+        : [primary with { Why = $"{why}; {heir.Instance} takes over" }, heir with { Bucket = Bucket.Promote, Why = $"the primary {primary.Instance} has failed: {why}; {merit}" }];
 
-    /// <summary>What is lost is said: the primary may have had more than any copy.</summary>
+    /// <summary>Mentions any data loss, since the primary may have been ahead of every replica.</summary>
     private static string At(PlanInput input, Assignment primary, long position)
     {
         var last = input.PositionOf(primary)?.Value;
-        var lost = last > position ? string.Create(CultureInfo.InvariantCulture, $", and {primary.Instance} was at {last} when it was heard last: the difference is lost") : "";
-        return string.Create(CultureInfo.InvariantCulture, $"it is the furthest copy, at position {position}{lost}");
+        var lost = last > position ? string.Create(CultureInfo.InvariantCulture, $", and {primary.Instance} was at {last} in its last report: the difference is lost") : "";
+        return string.Create(CultureInfo.InvariantCulture, $"it is the most up-to-date copy, at position {position}{lost}");
     }
 
-    /// <summary>Why the primary cannot go on where it is; null when it can.</summary>
+    /// <summary>Returns the reason why the primary cannot continue on its node, or null if it can.</summary>
     private static string? WhyOver(PlanInput input, Sorted primary)
     {
         var held = primary.Assignment!;
         var node = input.State.Nodes.Find(held.Node);
-        return node is null or { IsGone: true } ? $"node {input.NameOf(held.Node)} was taken out of the cluster"
-            : node.State == NodeState.Dead ? $"node {node.Name} is dead"
-            : primary is { Bucket: Bucket.Start or Bucket.Wait } && !held.Wanted ? IsTakenBack(input, held) ? null : $"it is stopped on node {node.Name}"
-            : input.Running.StatusOf(held)?.State switch
-            {
-                InstanceState.DataLost => $"its data on node {node.Name} is lost",
-                InstanceState.CrashLoop when primary.Component.Update.Stage == UpdateStage.None && primary.Bucket == Bucket.Keep => $"it is in a crash loop on node {node.Name}",
-                _ => null,
-            };
+        if (node is null or { IsGone: true })
+        {
+            return $"node {input.NameOf(held.Node)} was removed from the cluster";
+        }
+
+        if (node.State == NodeState.Dead)
+        {
+            return $"node {node.Name} is dead";
+        }
+
+        if (primary is { Bucket: Bucket.Start or Bucket.Wait } && !held.Wanted)
+        {
+            return IsTakenBack(input, held) ? null : $"it is stopped on node {node.Name}";
+        }
+
+        return input.Running.StatusOf(held)?.State switch
+        {
+            InstanceState.DataLost => $"its data on node {node.Name} is lost",
+            InstanceState.CrashLoop when primary.Component.Update.Stage == UpdateStage.None && primary.Bucket == Bucket.Keep => $"it is in a crash loop on node {node.Name}",
+            _ => null,
+        };
     }
 
-    /// <summary>A change of roles came to nothing: the primary starts again.</summary>
+    /// <summary>Whether a switchover is being rolled back, in which case the primary starts again.</summary>
     private static bool IsTakenBack(PlanInput input, Assignment held) =>
         input.State.Jobs.Values.Any(job => job.State == JobState.Cancelling && job.Subjects.Contains(JobRules.SubjectOf(held.Instance)));
 

@@ -7,9 +7,9 @@ namespace Pryvd.Planning;
 /// <summary>Chooses port numbers for an instance on a node.</summary>
 internal static class GivenPorts
 {
-    /// <param name="held">Numbers that it already has there, and keeps.</param>
+    /// <param name="held">The port numbers that the instance already has on the node, which it keeps.</param>
     /// <param name="after">New numbers are higher than this one.</param>
-    /// <returns>Null when the range is used up.</returns>
+    /// <returns>Null if the range is exhausted.</returns>
     public static SortedDictionary<string, int>? Of(NodeSlot slot, ComponentSpec spec, InstanceId instance, IReadOnlyDictionary<string, int>? held, Settings settings, int after = 0)
     {
         var given = new SortedDictionary<string, int>(StringComparer.Ordinal);
@@ -41,8 +41,8 @@ internal static class GivenPorts
     }
 
     /// <summary>
-    /// Gives other ports to instances that cannot start because a program of the machine has one of theirs. The cluster does not know which ports are taken, so it goes
-    /// through its range from there, and begins anew at its end.
+    /// Assigns new ports to instances that cannot start because another program on the machine uses one of theirs. The cluster
+    /// does not know which ports are in use, so it continues upward through its range and wraps around at the end.
     /// </summary>
     public static void Replace(PlanDraft draft)
     {

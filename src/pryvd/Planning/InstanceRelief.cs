@@ -5,19 +5,21 @@ using Pryvd.Operations;
 
 namespace Pryvd.Planning;
 
-/// <summary>Which instance leaves a node that is short of resources first, and where it goes (S3). The limits are those of <see cref="UserRelief"/>.</summary>
+/// <summary>
+/// Chooses the instance to move off a node that is low on resources, and its destination (S3). The thresholds are those of
+/// <see cref="UserRelief"/>.
+/// </summary>
 internal static class InstanceRelief
 {
-    /// <summary>Instances of one node for which a place is looked for.</summary>
+    /// <summary>Maximum number of a node's instances for which a destination is searched.</summary>
     private const int Tried = 10;
 
-    /// <summary>Nodes that are short, the worst first.</summary>
+    /// <summary>Returns the nodes that are low on resources, the worst first.</summary>
     public static IReadOnlyList<Node> Short(PlanInput input) =>
         [.. input.State.Nodes.Living.Where(node => node.State == NodeState.Ready && ScoreOf(input, node) <= UserRelief.Short && Leaving(input, node).Any())
             .OrderBy(node => ScoreOf(input, node)).ThenBy(node => node.Name, StringComparer.Ordinal)];
 
-    /// <param name="input">The cluster as it is.</param>
-    /// <param name="node">One of <see cref="Short"/>.</param>
+    /// <param name="node">A node returned by <see cref="Short"/>.</param>
     public static InstanceMove Of(PlanInput input, Node node)
     {
         var (good, why) = (OnlyGood(input), string.Create(CultureInfo.InvariantCulture, $"node {node.Name} is short of resources: its score is {ScoreOf(input, node)} of 100"));
@@ -36,7 +38,10 @@ internal static class InstanceRelief
         return stuck!;
     }
 
-    /// <summary>Those that may, the least loss first: without data, then of low priority. What was moved before, or could not be, stays, so nothing goes back and forth.</summary>
+    /// <summary>
+    /// Returns the movable instances, least disruptive first: those without data, then those with low priority. An instance that
+    /// has been moved before, or failed to move, stays, to prevent oscillation.
+    /// </summary>
     private static IEnumerable<Assignment> Leaving(PlanInput input, Node node)
     {
         var touched = input.State.Jobs.Values.Where(job => job.IsOpen || job.Kind == MoveJob.Kind.Name).SelectMany(job => job.Subjects).ToHashSet(StringComparer.Ordinal);
@@ -49,7 +54,7 @@ internal static class InstanceRelief
         && input.Running.Components.GetValueOrDefault(held.Instance.Component) is { Stopped: false, Deleting: false } component && held.SpecVersion == component.Version
         && input.Running.IsServing(held);
 
-    /// <summary>The cluster as if no other node took anything.</summary>
+    /// <summary>Returns the input with every node cordoned whose score is not good enough.</summary>
     private static PlanInput OnlyGood(PlanInput input) => input with
     {
         State = input.State with
@@ -62,5 +67,5 @@ internal static class InstanceRelief
     private static int? ScoreOf(PlanInput input, Node node) => input.View.Find(node.Id)?.Score;
 }
 
-/// <param name="To">Null when no node can take it.</param>
+/// <param name="To">Null if no node can take the instance.</param>
 internal sealed record InstanceMove(InstanceId Instance, Node From, Node? To, string Reason);

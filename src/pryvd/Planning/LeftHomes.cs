@@ -6,12 +6,12 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Data that is on nodes: an instance that is placed again goes back to what it left (invariant 11). What a node reports counts; of one that has not
-/// reported, what the cluster remembers.
+/// Finds existing data on nodes, so that an instance that is placed again returns to its data (invariant 11). A node's report
+/// takes precedence. For a node that has not reported, the cluster's record is used.
 /// </summary>
 internal sealed class LeftHomes(PlanInput input, NodePool pool)
 {
-    /// <summary>Words in the reason for which an instance gets a node.</summary>
+    /// <summary>Part of the placement reason. The CLI searches for this text.</summary>
     public const string Found = "its data is on node";
 
     private readonly ILookup<InstanceId, NodeSlot> _all = pool.All
@@ -20,17 +20,17 @@ internal sealed class LeftHomes(PlanInput input, NodePool pool)
 
     private readonly string? _untold = pool.All.FirstOrDefault(slot => IsAwaited(input, slot.Node))?.Node.Name;
 
-    /// <summary>Where an instance goes on.</summary>
+    /// <summary>The node on which an instance continues.</summary>
     /// <param name="Home">The node that has its data and can take it.</param>
-    /// <param name="Waits">What is waited for where there is none.</param>
-    /// <param name="NeedsPerson">Nothing that the cluster does by itself ends that soon.</param>
+    /// <param name="Waits">The reason for waiting, if there is no such node.</param>
+    /// <param name="NeedsPerson">Whether the wait will not end soon without an operator.</param>
     public readonly record struct Way(NodeSlot? Home, string? Waits, bool NeedsPerson = false)
     {
         /// <summary>The node does not have the data. The instance is data_lost there until another copy is brought in.</summary>
         public bool IsWithoutData { get; init; }
     }
 
-    /// <returns>The default where it left no data.</returns>
+    /// <returns>The default value if no node has data of the instance.</returns>
     public Way Of(InstanceId instance, ComponentSpec spec)
     {
         var left = input.Running.LeftHomes.GetValueOrDefault(instance);
@@ -52,9 +52,12 @@ internal sealed class LeftHomes(PlanInput input, NodePool pool)
             return way;
         }
 
-        return new Way(null, homes.Count > 0
-            ? $"its data is on each of the nodes {string.Join(", ", homes.Select(slot => slot.Node.Name))}, and only one can go on; move homes/{instance} away on the others"
-            : _untold is null ? null : $"node {_untold} has not told this leader yet whether it has its data", homes.Count > 0);
+        if (homes.Count > 0)
+        {
+            return new Way(null, $"its data is on each of the nodes {string.Join(", ", homes.Select(slot => slot.Node.Name))}, and only one copy can be used; move homes/{instance} away on the others", true);
+        }
+
+        return new Way(null, _untold is null ? null : $"node {_untold} has not yet reported to this leader whether it has the instance's data");
     }
 
     /// <summary>
@@ -92,7 +95,10 @@ internal sealed class LeftHomes(PlanInput input, NodePool pool)
     private IEnumerable<NodeSlot> Remembered(InstanceId instance) =>
         input.Running.LeftHomes.TryGetValue(instance, out var left) && input.View.Find(left.Node) is not { Homes.IsKnown: true } && pool.Find(left.Node) is { } slot ? [slot] : [];
 
-    /// <summary>A new leader has not heard yet what the node has. One that stays silent is not waited for: that would hold up all that is new.</summary>
+    /// <summary>
+    /// A new leader does not know yet which homes a node has. An unreachable node is not waited for, because that would block all
+    /// new instances.
+    /// </summary>
     private static bool IsAwaited(PlanInput input, Node node) =>
         input.View.Find(node.Id) is not { Homes.IsKnown: true }
         && Judge.LivenessOf(node.Id, input.View, input.Timing, input.Now) < Liveness.Unreachable;

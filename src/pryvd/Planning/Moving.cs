@@ -3,14 +3,14 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Moves instances away from a living node. One that must never run twice is stopped first, and given away when its node has confirmed the end;
-/// others are given away at once. Nothing is stopped that has nowhere to go.
+/// Moves instances off an active node. An exclusive instance is stopped first and reassigned once its node has confirmed the
+/// stop. Others are reassigned immediately. An instance with no possible destination is not stopped.
 /// </summary>
 internal static class Moving
 {
     /// <summary>
-    /// Moves the instances of one component one after the other: the next leaves when the one before runs elsewhere. So a drain takes no more of it
-    /// away than an update does.
+    /// Moves a component's instances one at a time: the next leaves once the previous one runs elsewhere. A drain therefore takes
+    /// no more instances down than an update does.
     /// </summary>
     public static void MoveAll(PlanDraft draft, IReadOnlyList<Sorted> leaving)
     {
@@ -28,7 +28,8 @@ internal static class Moving
         }
     }
 
-    /// <returns>Whether it leaves now or is stopped for that; otherwise the reason for waiting was noted.</returns>
+    /// <returns>Whether the instance is moving now or is being stopped for the move. Otherwise a wait reason was
+    /// recorded.</returns>
     public static bool Move(PlanDraft draft, Sorted item)
     {
         var assignment = item.Assignment!;
@@ -51,7 +52,10 @@ internal static class Moving
         return draft.Place(item, parallel: null);
     }
 
-    /// <summary>An instance that was given to a living node and has not been healthy yet. One that crashes or fails does not count.</summary>
+    /// <summary>
+    /// Whether the instance was assigned to a responsive node and has not become healthy yet. A crashed or failed instance does
+    /// not count.
+    /// </summary>
     private static bool IsStarting(PlanDraft draft, Sorted item) =>
         item is { Bucket: Bucket.Keep, Assignment: { Wanted: true } held }
         && draft.Input.State.Nodes.Find(held.Node) is { IsSilent: false }
@@ -66,7 +70,7 @@ internal static class Moving
             return false;
         }
 
-        draft.Decide(item, DecisionAction.Stop, $"{item.Why}: stopped here, to go on elsewhere");
+        draft.Decide(item, DecisionAction.Stop, $"{item.Why}: stopped here, to continue on another node");
         return true;
     }
 }

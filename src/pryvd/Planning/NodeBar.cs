@@ -3,10 +3,12 @@ using Pryvd.Model;
 
 namespace Pryvd.Planning;
 
-/// <summary>Why a node gets no instances at all now.</summary>
+/// <summary>Determines why a node cannot take any new instances.</summary>
 internal static class NodeBar
 {
-    /// <summary>A phrase that is the same for all nodes with the same fault, or null.</summary>
+    /// <summary>
+    /// Returns a phrase that is identical for all nodes with the same problem, or null if the node is eligible.
+    /// </summary>
     public static string? Of(Node node, PlanInput input)
     {
         if (node.State != NodeState.Ready)
@@ -26,7 +28,7 @@ internal static class NodeBar
 
         if (!node.Has(Duty.Worker))
         {
-            return "it is no worker";
+            return "it is not a worker";
         }
 
         if (input.View.Find(node.Id) is not { } view)
@@ -39,6 +41,12 @@ internal static class NodeBar
             return "it has not reported for too long";
         }
 
-        return view.MachineEnds ? "its machine goes down" : view.Stopping ? "its daemon is being stopped" : view.Score <= 0 ? "it reports that it wants no more instances" : null;
+        return view switch
+        {
+            { MachineEnds: true } => "its machine is shutting down",
+            { Stopping: true } => "its daemon is being stopped",
+            { Score: <= 0 } => "it reports that it wants no more instances",
+            _ => null,
+        };
     }
 }

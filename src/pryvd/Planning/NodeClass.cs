@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>Nodes that no component tells apart by tag or failure domain, the one with most room first.</summary>
+/// <summary>A group of nodes that no component distinguishes by tag or failure domain, sorted by free capacity.</summary>
 internal sealed class NodeClass
 {
     private readonly NodeSlot _example;
@@ -10,12 +10,13 @@ internal sealed class NodeClass
     private readonly SortedSet<NodeSlot> _slots = new(MostRoomFirst.Instance);
 
     /// <param name="example">Any node of the class.</param>
-    /// <param name="classes">All classes by the free space of their first node. This class keeps its place among them.</param>
+    /// <param name="classes">All classes, sorted by the free capacity of their first node. This class maintains its own position
+    /// in the set.</param>
     public NodeClass(NodeSlot example, SortedSet<NodeClass> classes) => (_example, First, _classes) = (example, example, classes);
 
     public IEnumerable<NodeSlot> Slots => _slots;
 
-    /// <summary>The one with most room.</summary>
+    /// <summary>The node with the most free capacity.</summary>
     public NodeSlot First { get; private set; }
 
     public void Add(NodeSlot slot)
@@ -27,7 +28,7 @@ internal sealed class NodeClass
         _classes.Add(this);
     }
 
-    /// <summary>Makes a change to a node on which its order may depend.</summary>
+    /// <summary>Applies a change that may affect the node's sort position.</summary>
     public void Change(NodeSlot slot, Action<NodeSlot> change)
     {
         _classes.Remove(this);

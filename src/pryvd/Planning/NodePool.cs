@@ -5,8 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// All nodes, and what is left of them. Usable nodes are grouped in classes, each ordered by free space, so that a search looks at the first node of
-/// each class and not at every node.
+/// All nodes and their remaining capacity. Usable nodes are grouped into classes, each sorted by free capacity, so that a search
+/// examines only the first node of each class.
 /// </summary>
 internal sealed class NodePool
 {
@@ -40,10 +40,10 @@ internal sealed class NodePool
         }
     }
 
-    /// <summary>In the order of their names.</summary>
+    /// <summary>All nodes, sorted by name.</summary>
     public IEnumerable<NodeSlot> All => _slots.Values;
 
-    /// <summary>All classes, the one whose first node has the most free space first.</summary>
+    /// <summary>All classes, sorted by the free capacity of their first node, highest first.</summary>
     public IReadOnlyCollection<NodeClass> ByRoom => _byRoom;
 
     public NodeSlot? Find(NodeId node) => _slots.GetValueOrDefault(node);
@@ -59,7 +59,7 @@ internal sealed class NodePool
         return sites;
     }
 
-    /// <summary>Only nodes of one machine can reach each other by its loopback addresses, as in `pryvd dev`.</summary>
+    /// <summary>Nodes with loopback addresses must share one machine, as in `pryvd dev`.</summary>
     private void JoinMachines()
     {
         var local = _slots.Values.Where(slot => slot.Node.Host is "::1" or "localhost" || slot.Node.Host.StartsWith("127.", StringComparison.Ordinal)).ToList();
@@ -70,7 +70,7 @@ internal sealed class NodePool
         held.Wanted && (input.Running.StatusOf(held)?.State ?? InstanceState.Pending) is
             InstanceState.Pending or InstanceState.Fetching or InstanceState.Preparing or InstanceState.Starting;
 
-    /// <summary>Only tags that a component asks for matter.</summary>
+    /// <summary>Only the tags that some component uses affect the classes.</summary>
     private static SortedSet<string> KeysOf(IEnumerable<Component> components)
     {
         var keys = new SortedSet<string>(StringComparer.Ordinal);

@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>A node, and what is left of it while a plan is made.</summary>
+/// <summary>A node and its remaining capacity while a plan is being built.</summary>
 internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? bar)
 {
     private const int FullShare = 1_000;
@@ -16,25 +16,25 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? b
 
     public Node Node { get; } = node;
 
-    /// <summary>Configured tags over reported ones (O7).</summary>
+    /// <summary>The node's tags. Configured tags override reported ones (O7).</summary>
     public TagSet Tags { get; } = tags;
 
-    /// <summary>Why the node gets nothing now; null when it may.</summary>
+    /// <summary>The reason why the node cannot take new instances, or null if it can.</summary>
     public string? Bar { get; } = bar;
 
-    /// <summary>It gets nothing now, and is about to be ready, or to be called dead.</summary>
+    /// <summary>Whether the node is ineligible now, but will soon be either ready or declared dead.</summary>
     public bool IsComing => Bar is not null
         && (Node.State is NodeState.Commissioning or NodeState.Unreachable || (Node is { State: NodeState.Ready, Cordoned: false, Role: not NodeRole.Witness } && Node.Has(Duty.Worker) && view is not { Score: <= 0 }));
 
-    /// <summary>All nodes of its machine, itself included; empty where it is alone there.</summary>
+    /// <summary>All nodes on the same machine, including this one. Empty if the machine has only this node.</summary>
     public IReadOnlyList<NodeSlot> Machine { get; set; } = [];
 
-    /// <summary>Its class; null when it gets nothing.</summary>
+    /// <summary>Null if the node is ineligible.</summary>
     public NodeClass? Class { get; set; }
 
     public int Instances { get; private set; }
 
-    /// <summary>How many of its instances should start and were not healthy yet.</summary>
+    /// <summary>Number of the node's instances that should run but have not become healthy yet.</summary>
     public int Starting { get; private set; }
 
     /// <summary>The free share of the scarcest resource, weighted with the node's own score: 0 to 100,000.</summary>
@@ -70,13 +70,13 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? b
         Add(instance, after, ports, starting: false);
     }
 
-    /// <summary>Names the resource that does not suffice; null for none.</summary>
-    /// <param name="held">What the instance already has of this node.</param>
+    /// <summary>Describes the resource that is insufficient, or returns null if there is enough of each.</summary>
+    /// <param name="held">The resources that the instance already has on this node.</param>
     public string? Lack(Resources wanted, Resources held)
     {
         if (wanted.CpuMillis > 0 && wanted.CpuMillis > Capacity.CpuMillis - _cpuMillis + held.CpuMillis)
         {
-            return $"too little processor is left ({wanted.CpuMillis} thousandths are needed)";
+            return $"not enough CPU is left ({wanted.CpuMillis} thousandths of a core are needed)";
         }
 
         return wanted.MemoryMb > 0 && wanted.MemoryMb > Capacity.MemoryMb - _memoryMb + held.MemoryMb
@@ -84,13 +84,13 @@ internal sealed class NodeSlot(Node node, NodeView? view, TagSet tags, string? b
             : null;
     }
 
-    /// <summary>Whether another copy of the same instance is there.</summary>
+    /// <summary>Whether the node has another replica of the same instance.</summary>
     public bool HasOtherCopyOf(InstanceId instance) => _copies.TryGetValue(instance.First, out var copy) && copy != instance;
 
-    /// <summary>The other instance that has the port.</summary>
+    /// <summary>Returns the other instance that uses the port, if any.</summary>
     public InstanceId? HolderOf(int port, InstanceId except) => _ports.TryGetValue(port, out var holder) && holder != except ? holder : null;
 
-    /// <summary>Whether a program can listen on the port, whichever address it takes: nodes of one machine share its ports.</summary>
+    /// <summary>Whether a process can listen on the port at any address. Nodes on one machine share its ports.</summary>
     public bool IsFree(int port, InstanceId instance) => HolderOf(port, instance) is null && Machine.All(slot => slot.HolderOf(port, instance) is null);
 
     private static int Share(int capacity, int used) =>

@@ -2,17 +2,19 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>Why a node cannot take an instance, in phrases that are the same for all nodes with the same fault.</summary>
+/// <summary>
+/// Describes why a node cannot take an instance, in phrases that are identical for all nodes with the same problem.
+/// </summary>
 internal static class Obstacle
 {
-    /// <param name="parallel">How many instances may be starting on the node; null for no limit.</param>
+    /// <param name="parallel">Maximum number of instances that may be starting on the node, or null for no limit.</param>
     public static string? Of(NodeSlot slot, ComponentSpec spec, InstanceId instance, int? parallel) =>
         slot.Bar ?? OfTags(slot, spec) ?? OfRoom(slot, spec, instance, Resources.None, parallel);
 
     public static string? OfTags(NodeSlot slot, ComponentSpec spec) =>
         spec.Constraints.FirstOrDefault(demand => !Tags.Meets(slot, demand)) is { } missed ? $"its tags do not meet '{Tags.Text(missed)}'" : null;
 
-    /// <param name="held">What the instance already has of the node.</param>
+    /// <param name="held">The resources that the instance already has on the node.</param>
     public static string? OfRoom(NodeSlot slot, ComponentSpec spec, InstanceId instance, Resources held, int? parallel)
     {
         if (slot.Lack(spec.Resources, held) is { } lack)
@@ -33,6 +35,6 @@ internal static class Obstacle
             }
         }
 
-        return slot.Starting >= parallel ? $"it is starting {parallel} instances already" : null;
+        return slot.Starting >= parallel ? $"it is already starting {parallel} instances" : null;
     }
 }

@@ -4,10 +4,12 @@ using Pryvd.Model.Copies;
 
 namespace Pryvd.Planning;
 
-/// <summary>Looks for nonsense in a plan. It shares only the records with the planner, and is as simple as possible.</summary>
+/// <summary>
+/// Checks a plan for invalid decisions. It shares only the records with the planner and is kept as simple as possible.
+/// </summary>
 public static class PlanCheck
 {
-    /// <summary>The problems of a plan; empty when it may be carried out.</summary>
+    /// <summary>Returns the errors in a plan. The plan may be carried out if there are none.</summary>
     public static IReadOnlyList<string> Problems(PlanInput input, Plan plan)
     {
         var problems = new List<string>();
@@ -38,15 +40,18 @@ public static class PlanCheck
 
     private static string? StepProblem(PlanInput input, UpdateStep step) => input.Running.Components.GetValueOrDefault(step.Component) switch
     {
-        not { Deleting: false, Stopped: false, Update.IsPaused: false } => $"{step.Component} takes no step: it is paused, stopped or going",
-        { Update.Stage: UpdateStage.None } => $"{step.Component} has no update under way",
+        not { Deleting: false, Stopped: false, Update.IsPaused: false } => $"{step.Component} cannot take an update step: it is paused, stopped or being deleted",
+        { Update.Stage: UpdateStage.None } => $"{step.Component} has no update in progress",
         { Version: var version } when version != step.Version => $"{step.Component} has version {version}, not {step.Version}",
-        { Update.IsTrial: false } when step.Action == UpdateAction.RollBack => $"{step.Component} is on its way back already",
+        { Update.IsTrial: false } when step.Action == UpdateAction.RollBack => $"{step.Component} is already being rolled back",
         _ when step.Action == UpdateAction.RollBack && input.Running.Versions.Find(step.Component, step.Back) is null => $"version {step.Back} of {step.Component} is not kept",
         _ => null,
     };
 
-    /// <summary>R5: an update takes no more healthy instances away than its policy allows, those included that are not healthy yet with the new version.</summary>
+    /// <summary>
+    /// Checks R5: an update takes no more instances down than its policy allows, including those that are not healthy yet with
+    /// the new version.
+    /// </summary>
     private static string? UpdateProblem(PlanInput input, Component component, IReadOnlyList<InstanceId> updated)
     {
         var all = input.Running.Assignments.Of(component.Name).Where(held => held.Wanted && input.State.Nodes.Find(held.Node) is { State: not NodeState.Dead, IsGone: false }).ToList();
@@ -61,12 +66,12 @@ public static class PlanCheck
         var held = input.Running.Assignments.Find(decision.Instance);
         if (input.Running.Components.GetValueOrDefault(decision.Instance.Component) is not { } component || component.Version != decision.ComponentVersion)
         {
-            return "its component is not the one that it was decided from";
+            return "its component has changed since the decision";
         }
 
         if ((held?.Changed ?? Pryv.Consensus.LogIndex.Zero) != decision.AssignmentChanged)
         {
-            return "its assignment is not the one that it was decided from";
+            return "its assignment has changed since the decision";
         }
 
         return decision.Reason.Length == 0 ? "it has no reason" : decision.Action switch
@@ -75,20 +80,20 @@ public static class PlanCheck
             _ when held is null => "it has no assignment",
             DecisionAction.Remove when component is { Deleting: false, Spec.OnEachNode: false } && component.Spec.Has(decision.Instance) => "it is wanted",
             DecisionAction.Remove => GiveAwayProblem(input, component, held),
-            DecisionAction.Stop => held.Wanted ? null : "it is stopped already",
+            DecisionAction.Stop => held.Wanted ? null : "it is already stopped",
             DecisionAction.Start when held.Rollback.BlocksStart => "its data must be copied or brought back first",
             DecisionAction.Update when held.Rollback.ReturnTo > 0 => "its data must be brought back first",
             DecisionAction.CopyKept => held.Wanted || held.Rollback.DataVersion == 0 ? "it is not waiting for a copy" : null,
-            DecisionAction.Start => held.Wanted || component.Stopped || component.Deleting ? "it runs already, or shall not run" : null,
+            DecisionAction.Start => held.Wanted || component.Stopped || component.Deleting ? "it is already running, or should not run" : null,
             DecisionAction.Restart or DecisionAction.Ports => held.Wanted ? null : "it does not run",
             DecisionAction.Promote => PromoteProblem(input, decision, component, held),
-            DecisionAction.InSync or DecisionAction.OutOfSync => held.Role != InstanceRole.Follower || held.InSync == (decision.Action == DecisionAction.InSync) ? "it follows nobody, or that is known" : null,
-            DecisionAction.Await => held.Role == InstanceRole.Primary ? null : "it is no primary",
+            DecisionAction.InSync or DecisionAction.OutOfSync => held.Role != InstanceRole.Follower || held.InSync == (decision.Action == DecisionAction.InSync) ? "it is not a follower, or that is already recorded" : null,
+            DecisionAction.Await => held.Role == InstanceRole.Primary ? null : "it is not a primary",
             DecisionAction.Standby when decision.Node == held.History.FormerStandby => null,
             DecisionAction.Standby => StandbyProblem(input, decision, held),
             DecisionAction.StandbyReady => input.StandbyOf(held) is { IsWhole: true } ? null : "its standby is not complete",
             DecisionAction.Verify => held.RunVersion != component.RunVersion || component.Spec.Update?.Verify is null ? "there is nothing to verify on it" : null,
-            _ => held.SpecVersion == component.Version ? "it has that version already" : null,
+            _ => held.SpecVersion == component.Version ? "it already has that version" : null,
         };
     }
 
@@ -101,12 +106,12 @@ public static class PlanCheck
 
         if (input.State.Nodes.Find(decision.Node) is not { State: NodeState.Ready, Cordoned: false } node || node.Changed != decision.NodeChanged || node.Role == NodeRole.Witness || !node.Has(Duty.Worker))
         {
-            return "its node is not ready, cordoned, no worker, or not the one that it was decided from";
+            return "its node is not ready, is cordoned, is not a worker, or has changed since the decision";
         }
 
         if (input.View.Find(node.Id) is null || input.View.SilenceOf(node.Id, input.Now) >= input.Timing.Dead)
         {
-            return "its node is silent";
+            return "its node is unresponsive";
         }
 
         if (input.Running.Assignments.CopiesOf(decision.Instance).Any(other => other.Instance != decision.Instance && other.Node == decision.Node))
@@ -119,10 +124,18 @@ public static class PlanCheck
             return "the node has an instance of it";
         }
 
-        return held is null ? null : held.Node == decision.Node ? "it is there already" : GiveAwayProblem(input, component, held);
+        if (held is null)
+        {
+            return null;
+        }
+
+        return held.Node == decision.Node ? "it is already there" : GiveAwayProblem(input, component, held);
     }
 
-    /// <summary>S8, invariant 11: a standby is no home, never lies beside one, and is not given up while it may be the last copy.</summary>
+    /// <summary>
+    /// Checks S8 and invariant 11: a standby is not a home, is never on the home's node, and is not dropped while it may be the
+    /// last copy.
+    /// </summary>
     private static string? StandbyProblem(PlanInput input, Decision decision, Assignment held) =>
         decision.Node == held.Node ? "its home is there"
         : decision.Node == held.Standby ? "it is there already"
@@ -130,22 +143,44 @@ public static class PlanCheck
         : decision.Node.Value.Length > 0 && input.State.Nodes.Find(decision.Node) is not { State: NodeState.Ready, Cordoned: false } ? "its node is not ready"
         : null;
 
-    /// <summary>H3, H4: nobody takes over from a primary that may still run, nor past a copy that is further or may be.</summary>
+    /// <summary>
+    /// Checks H3 and H4: no replica takes over from a primary that may still run, or while another replica is or may be further
+    /// ahead.
+    /// </summary>
     private static string? PromoteProblem(PlanInput input, Decision decision, Component component, Assignment held)
     {
         var copies = input.Running.Assignments.CopiesOf(held.Instance).ToList();
         var primary = copies.Find(copy => copy.Role == InstanceRole.Primary);
         var isRunning = component is { Stopped: false, Deleting: false } && held is { Role: InstanceRole.Follower, Wanted: true };
-        return !isRunning ? "it follows nobody, or shall not run"
-            : primary != decision.Primary ? "its primary is not the one that it was decided from"
-            : primary is not null && RunProblem(input, primary) is { } problem ? $"of {primary.Instance}, {problem}"
-            : held.Spec.Hooks.ContainsKey(HookNames.Position) && copies.Exists(copy => copy is { Role: InstanceRole.Follower, InSync: true } && copy != held && input.PositionOf(copy)?.Value is null) ? "another copy may be further"
-            : copies.Exists(copy => copy.Role == InstanceRole.Follower && (copy.InSync || !held.InSync) && input.Running.IsServing(copy) && input.State.Nodes.Find(copy.Node) is { IsSilent: false }
-                && input.PositionOf(copy)?.Value > (input.PositionOf(held)?.Value ?? 0)) ? "another healthy copy is further"
-            : null;
+        if (!isRunning)
+        {
+            return "it is not a follower, or should not run";
+        }
+
+        if (primary != decision.Primary)
+        {
+            return "its primary has changed since the decision";
+        }
+
+        if (primary is not null && RunProblem(input, primary) is { } problem)
+        {
+            return $"of {primary.Instance}, {problem}";
+        }
+
+        if (held.Spec.Hooks.ContainsKey(HookNames.Position) && copies.Exists(copy => copy is { Role: InstanceRole.Follower, InSync: true } && copy != held && input.PositionOf(copy)?.Value is null))
+        {
+            return "another copy may be further ahead";
+        }
+
+        var isBehind = copies.Exists(copy => copy.Role == InstanceRole.Follower && (copy.InSync || !held.InSync) && input.Running.IsServing(copy) && input.State.Nodes.Find(copy.Node) is { IsSilent: false }
+            && input.PositionOf(copy)?.Value > (input.PositionOf(held)?.Value ?? 0));
+        return isBehind ? "another healthy copy is further ahead" : null;
     }
 
-    /// <summary>Why the instance cannot be given away: its node may still run it (invariant 7), or has its data (R3).</summary>
+    /// <summary>
+    /// Returns the reason why the instance cannot be taken from its node: the node may still run it (invariant 7) or has its data
+    /// (R3).
+    /// </summary>
     private static string? GiveAwayProblem(PlanInput input, Component component, Assignment held)
     {
         var isSurplus = component.Deleting || component.Spec.OnEachNode || !component.Spec.Has(held.Instance);
@@ -153,7 +188,7 @@ public static class PlanCheck
         return RunProblem(input, held) ?? (held.Spec.KeepsData && held.HomeMade && !isSurplus && !isCopy ? "its data is at its home" : null);
     }
 
-    /// <summary>Why it may still run where it is; null when it cannot.</summary>
+    /// <summary>Returns the reason why the instance may still be running on its node, or null if it cannot be.</summary>
     private static string? RunProblem(PlanInput input, Assignment held)
     {
         var node = input.State.Nodes.Find(held.Node);
@@ -167,7 +202,7 @@ public static class PlanCheck
         if (held.IsLeased && !input.Leases.HasEnded(
             held.Instance, input.Timing, TimeSpan.FromMilliseconds(input.Running.Graces.GetValueOrDefault(held.Node)), input.FreshAsOf))
         {
-            return "its lease may still be good";
+            return "its lease may still be valid";
         }
 
         return null;
@@ -191,12 +226,12 @@ public static class PlanCheck
         var capacity = input.View.Find(node)?.Capacity ?? default;
         if ((after.CpuMillis > before.CpuMillis && after.CpuMillis > capacity.CpuMillis) || (after.MemoryMb > before.MemoryMb && after.MemoryMb > capacity.MemoryMb))
         {
-            yield return $"node {input.NameOf(node)} would get more than it has";
+            yield return $"node {input.NameOf(node)} would exceed its capacity";
         }
 
         if (decisions.Any(decision => decision.Ports.Count > 0) && there.Values.SelectMany(item => item.Ports.Values).GroupBy(port => port).Any(port => port.Count() > 1))
         {
-            yield return $"a port of node {input.NameOf(node)} would be given twice";
+            yield return $"a port of node {input.NameOf(node)} would be assigned twice";
         }
     }
 

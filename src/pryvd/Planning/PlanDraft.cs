@@ -5,7 +5,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>A plan in the making: what is left of the nodes, and the decisions so far.</summary>
+/// <summary>A plan under construction: the remaining capacity of the nodes, and the decisions so far.</summary>
 internal sealed class PlanDraft
 {
     private readonly List<Decision> _decisions = [];
@@ -28,14 +28,16 @@ internal sealed class PlanDraft
 
     public PlanInput Input { get; }
 
-    /// <summary>All instances, those of the highest priority first. First copies come before others, so that primaries are spread as well.</summary>
+    /// <summary>
+    /// All instances, highest priority first. First replicas come before the others, so that primaries are spread too.
+    /// </summary>
     public IReadOnlyList<Sorted> Sorted { get; }
 
     public NodePool Pool { get; }
 
     private LeftHomes Homes => field ??= new LeftHomes(Input, Pool);
 
-    /// <summary>Whether something leaves a node, which may then have room for others.</summary>
+    /// <summary>Whether an instance is leaving a node, which may free capacity for others.</summary>
     public bool IsMakingRoom => _isMakingRoom ??= Sorted.Any(item => item.Bucket is Bucket.Stop or Bucket.Remove or Bucket.Move || Buckets.IsSurplus(item.Component, item.Instance));
 
     public IEnumerable<Sorted> In(Bucket bucket) => Sorted.Where(item => item.Bucket == bucket);
@@ -45,10 +47,10 @@ internal sealed class PlanDraft
     public Plan Finish() => new(
         _decisions, [.. _waits.Select(item => item.Wait).OrderBy(wait => wait.Instance)], _waits.Any(item => item.ByTime)) { Steps = _steps, IsWatching = _isWatching, DueMs = Sorted.Min(item => item.DueMs) };
 
-    /// <param name="needsPerson">Nothing that the cluster does by itself ends it soon.</param>
+    /// <param name="needsPerson">Whether the wait will not end soon without an operator.</param>
     public void Wait(Sorted item, string why, bool needsPerson = false) => _waits.Add((new PlanWait(item.Instance, item.Bucket, why, needsPerson), item.ByTime));
 
-    /// <param name="back">For a rollback: the version that comes back.</param>
+    /// <param name="back">For a rollback, the version to restore.</param>
     public void Step(Component component, UpdateAction action, string reason, long back = 0) =>
         _steps.Add(new UpdateStep(component.Name, component.Version, action, reason, back));
 
@@ -73,7 +75,9 @@ internal sealed class PlanDraft
         _decisions[^1] = _decisions[^1] with { Primary = Input.Running.Assignments.PrimaryOf(item.Instance) };
     }
 
-    /// <summary>Says of a follower whether it may take over. Where something else is decided on it, or on its primary, that comes first.</summary>
+    /// <summary>
+    /// Records whether a follower may take over. Any other decision about the follower or its primary takes precedence.
+    /// </summary>
     public void Sync(Sorted item, DecisionAction action, string reason, Assignment primary)
     {
         if (!_decisions.Exists(decision => decision.Instance == item.Instance || decision.Instance == primary.Instance))
@@ -83,10 +87,8 @@ internal sealed class PlanDraft
         }
     }
 
-    /// <summary>Gives the standby of an instance to a node. Where something else is decided on the instance, that comes first.</summary>
-    /// <param name="item">The instance.</param>
-    /// <param name="slot">Null where no node keeps one any more.</param>
-    /// <param name="reason">For people.</param>
+    /// <summary>Assigns the standby of an instance to a node. Any other decision about the instance takes precedence.</summary>
+    /// <param name="slot">Null to remove the standby.</param>
     public void Keep(Sorted item, NodeSlot? slot, string reason, DecisionAction action = DecisionAction.Standby)
     {
         if (!_decisions.Exists(decision => decision.Instance == item.Instance))
@@ -106,13 +108,14 @@ internal sealed class PlanDraft
         }
     }
 
-    /// <summary>Something is looked at again soon, though nothing waits for it.</summary>
+    /// <summary>Requests another plan soon, although nothing is waiting.</summary>
     public void Watch() => _isWatching = true;
 
-    /// <summary>All instances of a component.</summary>
     public IEnumerable<Sorted> Of(Component component) => _byComponent[component.Name];
 
-    /// <summary>Notes what the instance waits for where another one runs the hook <c>release</c> of the new version first.</summary>
+    /// <summary>
+    /// Records a wait and returns true if another instance must run the new version's hook <c>release</c> first.
+    /// </summary>
     public bool AwaitsRelease(Sorted item)
     {
         if (!item.Component.IsToRelease)
@@ -130,8 +133,8 @@ internal sealed class PlanDraft
         return true;
     }
 
-    /// <summary>Gives the instance to the best node, or notes what it waits for.</summary>
-    /// <returns>Whether it was given.</returns>
+    /// <summary>Assigns the instance to the best node, or records why it waits.</summary>
+    /// <returns>Whether the instance was assigned.</returns>
     public bool Place(Sorted item, int? parallel)
     {
         if (AwaitsRelease(item))
@@ -154,7 +157,8 @@ internal sealed class PlanDraft
 
         if (search.Best(item.Instance, parallel) is not { } best || search.Take(best, item.Instance) is not { } ports)
         {
-            // Nothing becomes free while a plan is made. If one instance finds no place, others with the same demands find none either.
+            // No capacity is freed while a plan is built. If one instance finds no node, others with the same requirements find
+            // none either.
             _misses[key] = miss = (search.WhyNone(item.Instance, parallel), !IsMakingRoom && !Pool.All.Any(slot => MayTake(slot, item)));
             Wait(item, $"{item.Why}; {miss.Why}", miss.NeedsPerson);
             return false;
@@ -166,7 +170,7 @@ internal sealed class PlanDraft
 
     private static bool MayTake(NodeSlot slot, Sorted item) => slot.IsComing || Obstacle.Of(slot, item.Component.Spec, item.Instance, parallel: null) is null;
 
-    /// <summary>Gives the instance to the one node that it is for, or notes what it waits for.</summary>
+    /// <summary>Assigns the instance to a specific node, or records why it waits.</summary>
     public void PlaceOn(Sorted item, Node node)
     {
         if (AwaitsRelease(item))
@@ -191,7 +195,7 @@ internal sealed class PlanDraft
         {
             Give(item, home, ports, way.IsWithoutData
                 ? $"no node has its home, and it waits on node {home.Node.Name} for its standby or a backup"
-                : $"{LeftHomes.Found} {home.Node.Name}, and it goes on with it");
+                : $"{LeftHomes.Found} {home.Node.Name}, and it continues with that data");
             return true;
         }
 
@@ -212,12 +216,15 @@ internal sealed class PlanDraft
         NodeChanged = slot.Node.Changed,
     });
 
-    /// <summary>Whether some node could take it now.</summary>
+    /// <summary>Whether any node could take the instance now.</summary>
     public bool HasRoom(Sorted item) => SearchFor(item).Best(item.Instance, null) is not null;
 
     public string WhyNoRoom(Sorted item) => SearchFor(item).WhyNone(item.Instance, null);
 
-    /// <summary>Another copy of an instance stays with the first one, where its data has to stay. That one may have got its node just now.</summary>
+    /// <summary>
+    /// With <c>stays_in</c>, further replicas stay in the same location as the first, which may have been placed in this very
+    /// plan.
+    /// </summary>
     private Search SearchFor(Sorted item)
     {
         var spec = item.Component.Spec;

@@ -3,8 +3,8 @@ using Pryvd.Model;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Compares what should run with what runs, and makes the decisions that are due now (R3, R4, H2). The same input gives the same plan. After a plan
-/// was carried out, the next one is empty.
+/// Compares the desired state with the actual one and makes the decisions that are due now (R3, R4, H2). The same input gives the
+/// same plan. Once a plan has been carried out, the next one is empty.
 /// </summary>
 public static class Planner
 {
@@ -52,7 +52,10 @@ public static class Planner
         }
     }
 
-    /// <summary>All at once, except for the limit of what one node starts at a time. So a lost rack is one plan, and no surviving node is overrun.</summary>
+    /// <summary>
+    /// Replaces all instances at once, up to the limit of concurrent starts per node. A lost rack thus takes one plan, and no
+    /// surviving node is overloaded.
+    /// </summary>
     private static void ReplaceFromDead(PlanDraft draft)
     {
         foreach (var item in draft.In(Bucket.ReplaceFromDead))
@@ -86,7 +89,7 @@ public static class Planner
         }
     }
 
-    /// <summary>Nothing else of a component changes while one of its copies takes over.</summary>
+    /// <summary>Nothing else in a component changes while one of its replicas is taking over.</summary>
     private static bool KeepsRoles(IEnumerable<Sorted> instances) => instances.All(item => item.Bucket != Bucket.Promote);
 
     private static void Restart(PlanDraft draft)
@@ -105,11 +108,10 @@ public static class Planner
         }
     }
 
-    /// <summary>A node that is dead may be that for long, and one in maintenance is there for somebody's work.</summary>
+    /// <summary>A dead node may stay dead for a long time, and only an operator ends a node's maintenance.</summary>
     private static bool NeedsPerson(PlanDraft draft, Sorted item) =>
         item.Bucket == Bucket.Lost || (!item.ByTime && item.Assignment is { } held && draft.Input.State.Nodes.Find(held.Node) is { State: NodeState.Dead or NodeState.Maintenance });
 
-    /// <summary>Notes why the waiting instances wait.</summary>
     private static void Wait(PlanDraft draft)
     {
         foreach (var item in draft.Sorted.Where(item => item.Bucket is Bucket.WaitForHome or Bucket.Lost or Bucket.Wait))

@@ -1,6 +1,6 @@
 namespace Pryvd.Planning;
 
-/// <summary>Which of two nodes has more room: by score, then by the number of instances, then by name.</summary>
+/// <summary>Orders nodes by free capacity: by score, then by the number of instances, then by name.</summary>
 internal static class Rank
 {
     public static int CompareRoom(NodeSlot x, NodeSlot y)
@@ -12,6 +12,6 @@ internal static class Rank
 }
 
 /// <summary>A node that could take an instance.</summary>
-/// <param name="OnNode">How many of its component are there.</param>
-/// <param name="InDomains">How many are in each of its failure domains, the wider first.</param>
+/// <param name="OnNode">Number of the component's instances on the node.</param>
+/// <param name="InDomains">Number of the component's instances in each of the node's failure domains, widest first.</param>
 internal sealed record Candidate(NodeSlot Slot, int OnNode, IReadOnlyList<int> InDomains);

@@ -5,8 +5,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Restarts instances because somebody asked for it, or because their configuration has changed and they read it only when they start (R5, R6): one of a
-/// component at a time, and the next when all before it are healthy. So a wrong value stops no more than one.
+/// Restarts instances on request, or because they read a changed configuration only at startup (R5, R6). One instance of a
+/// component restarts at a time, and the next follows when all previous ones are healthy. A wrong value therefore stops at most
+/// one.
 /// </summary>
 internal static class RollingRestart
 {
@@ -26,41 +27,53 @@ internal static class RollingRestart
         }
 
         var (next, why) = waiting[0];
-        draft.Decide(next, DecisionAction.Restart, IsAsked(next) ? why : $"{why}, and it reads that when it starts");
+        draft.Decide(next, DecisionAction.Restart, IsAsked(next) ? why : $"{why}, and it reads it only at startup");
         waiting.Skip(1).ToList().ForEach(one => draft.Wait(one.Item, $"{one.Why}; one instance at a time: after {next.Instance}"));
     }
 
-    /// <summary>Why it is to restart; empty when it is not. One that is not well restarts only when somebody asks for it.</summary>
-    private static string Why(PlanDraft draft, Sorted item) =>
-        item is not { Bucket: Bucket.Keep, Assignment: { Wanted: true } held } || draft.Input.State.Nodes.Find(held.Node) is not { State: NodeState.Ready or NodeState.Draining } ? ""
-        : IsAsked(item) ? $"a restart of {item.Component.Name} was asked for"
-        : draft.Input.Running.IsWell(held) && draft.Input.Running.StatusOf(held)?.Note == StatusNote.RestartAwaited ? "its configuration has changed" : "";
+    /// <summary>
+    /// Returns the reason for a restart, or an empty string if none is due. An unhealthy instance restarts only on request.
+    /// </summary>
+    private static string Why(PlanDraft draft, Sorted item)
+    {
+        if (item is not { Bucket: Bucket.Keep, Assignment: { Wanted: true } held } || draft.Input.State.Nodes.Find(held.Node) is not { State: NodeState.Ready or NodeState.Draining })
+        {
+            return "";
+        }
+
+        if (IsAsked(item))
+        {
+            return $"a restart of {item.Component.Name} was requested";
+        }
+
+        return draft.Input.Running.IsWell(held) && draft.Input.Running.StatusOf(held)?.Note == StatusNote.RestartAwaited ? "its configuration has changed" : "";
+    }
 
     private static bool IsAsked(Sorted item) => item.Assignment!.IsToRestart(item.Component);
 
-    /// <summary>What the next restart waits for, and whether only time must pass; null for nothing.</summary>
+    /// <summary>Returns what blocks the next restart and whether it only needs time, or null if nothing does.</summary>
     private static (string Why, bool ByTime)? Gate(PlanDraft draft, IReadOnlyList<Sorted> instances)
     {
         if (CommandVersions.Behind(draft.Input.State, CommandVersions.Second) is { } behind)
         {
-            return ($"node {behind.Name} has an older version, so somebody must restart it with 'pryvd component restart'", false);
+            return ($"node {behind.Name} has an older version, so restart the component manually with 'pryvd component restart'", false);
         }
 
         if (instances[0].Component is { Update.IsPaused: true } component)
         {
-            return ($"it is paused, 'pryvd component resume {component.Name}' goes on", false);
+            return ($"it is paused; 'pryvd component resume {component.Name}' continues", false);
         }
 
         foreach (var item in instances.Where(item => item.Assignment is { Wanted: true } held && draft.Input.State.Nodes.Find(held.Node) is { IsSilent: false, IsGone: false }))
         {
             if (item.Bucket == Bucket.Update)
             {
-                return ($"waits until {item.Instance} is updated", false);
+                return ($"waiting until {item.Instance} is updated", false);
             }
 
             if (!IsAsked(item) && !draft.Input.Running.IsWell(item.Assignment!))
             {
-                return ($"waits until {item.Instance} is healthy", false);
+                return ($"waiting until {item.Instance} is healthy", false);
             }
 
             if (!IsAsked(item) && Trial.WhyYoung(draft, item) is { } young)

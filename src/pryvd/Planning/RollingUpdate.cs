@@ -5,12 +5,13 @@ using Pryvd.Operations;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Gives the instances of a component its present spec, a few at a time as its policy says. The next follow when those before are healthy, and the
-/// first failure halts the update or takes it back (H5, R5). Instances that do not run, or whose process and checks stay the same, get the spec at once.
+/// Applies a component's current spec to its instances, a few at a time according to its policy. The next ones follow when the
+/// previous ones are healthy, and the first failure halts or rolls back the update (H5, R5). Instances that are stopped, or whose
+/// process and checks are unchanged, get the spec immediately.
 /// </summary>
 internal static class RollingUpdate
 {
-    /// <summary>A copy that became a follower is mostly well within seconds.</summary>
+    /// <summary>A replica that has become a follower is usually healthy within seconds.</summary>
     private const long ComingMs = 60_000;
 
     public static void Plan(PlanDraft draft, IReadOnlyList<Sorted> instances)
@@ -19,7 +20,7 @@ internal static class RollingUpdate
         var outdated = instances.Where(item => item.Bucket == Bucket.Update).ToList();
         if (component.Update.IsPaused)
         {
-            outdated.ForEach(item => draft.Wait(item, $"{item.Why}; the update is paused, 'pryvd component resume {component.Name}' goes on"));
+            outdated.ForEach(item => draft.Wait(item, $"{item.Why}; the update is paused, 'pryvd component resume {component.Name}' continues it"));
             return;
         }
 
@@ -37,7 +38,10 @@ internal static class RollingUpdate
         }
     }
 
-    /// <summary>Fewer copies are wanted, and the primary is one too many. A follower that were restarted now could not take over from it, and would look like a failure of the new version.</summary>
+    /// <summary>
+    /// Handles a reduced replica count that makes the primary surplus. A follower that restarted now could not take over, which
+    /// would look like a failure of the new version.
+    /// </summary>
     private static bool IsAboutToTakeOver(PlanDraft draft, Sorted item)
     {
         var primary = draft.Input.Running.Assignments.CopiesOf(item.Instance).FirstOrDefault(copy => copy.Role == InstanceRole.Primary && !item.Component.Spec.Has(copy.Instance));
@@ -46,11 +50,11 @@ internal static class RollingUpdate
             return false;
         }
 
-        draft.Wait(item with { ByTime = true }, $"{item.Why}; first another copy takes over from {primary.Instance}, which is not needed any more");
+        draft.Wait(item with { ByTime = true }, $"{item.Why}; first another copy takes over from {primary.Instance}, which is no longer needed");
         return true;
     }
 
-    /// <summary>A copy that stays and has not been well yet, but may be in a moment.</summary>
+    /// <summary>Whether a replica that stays is not healthy yet, but may be shortly.</summary>
     private static bool IsComing(PlanDraft draft, Component component, Assignment copy) =>
         component.Spec.Has(copy.Instance) && copy.Wanted && (draft.Input.Running.StatusOf(copy) is not { } status
             || (!draft.Input.Running.IsWell(copy) && draft.Input.TimeMs - draft.Input.State.PastMs(status.SinceMs) < ComingMs));
@@ -61,7 +65,7 @@ internal static class RollingUpdate
         var trials = instances.Except(running).Select(item => DataGates.TrialOf(draft.Input, item) ?? Trial.Of(draft, item, isOfChecks)).OfType<Trial>().ToList();
         if (running.Count == 0 && trials.Count == 0)
         {
-            // All of it is stopped, or away.
+            // All instances are stopped or on unavailable nodes.
             return;
         }
 
@@ -82,11 +86,11 @@ internal static class RollingUpdate
         if (updated == 0 && trials.Count > 0 && component.Update.Stage != UpdateStage.None && trials.TrueForAll(trial => trial.Result == TrialResult.Passed) && !instances.Any(IsOnItsWay)
             && !running.Exists(item => AwaitedData(draft, item) is not null))
         {
-            draft.Step(component, UpdateAction.Finish, $"version {component.Version} runs well on {trials.Count} of {instances.Count(item => component.Spec.Has(item.Instance))} instances");
+            draft.Step(component, UpdateAction.Finish, $"version {component.Version} is healthy on {trials.Count} of {instances.Count(item => component.Spec.Has(item.Instance))} instances");
         }
     }
 
-    /// <returns>How many got the new spec; what the others wait for was noted.</returns>
+    /// <returns>The number of instances that got the new spec. A wait was recorded for the others.</returns>
     private static int UpdateNext(PlanDraft draft, List<Sorted> running, int free)
     {
         var updated = new List<Sorted>();
@@ -110,7 +114,8 @@ internal static class RollingUpdate
         or { Bucket: Bucket.Update, Assignment.Rollback.ReturnTo: > 0 };
 
     /// <summary>
-    /// Instances whose process stays the same get the new spec at once, since nothing has to stop. Changed checks go one by one: a wrong one would stop all instances.
+    /// An instance whose process is unchanged gets the new spec immediately, since nothing has to stop. Changed checks are rolled
+    /// out gradually, because a wrong one would stop all instances.
     /// </summary>
     private static bool TryInPlace(PlanDraft draft, Sorted item)
     {
@@ -120,11 +125,11 @@ internal static class RollingUpdate
             return false;
         }
 
-        draft.Decide(item, DecisionAction.Update, $"{item.Why}, which runs the same: it is not restarted", held.Ports);
+        draft.Decide(item, DecisionAction.Update, $"{item.Why}, which runs the same process: it is not restarted", held.Ports);
         return true;
     }
 
-    /// <summary>Whether something was decided; otherwise the reason for waiting was noted.</summary>
+    /// <summary>Returns whether a decision was made. Otherwise a wait was recorded.</summary>
     private static bool TryUpdate(PlanDraft draft, Sorted item)
     {
         var held = item.Assignment!;
@@ -137,7 +142,7 @@ internal static class RollingUpdate
 
         if (spec.IsLeased && !held.Spec.IsLeased)
         {
-            draft.Decide(item, DecisionAction.Stop, $"{item.Why}, which needs a lease: it is stopped once, because its present run has none");
+            draft.Decide(item, DecisionAction.Stop, $"{item.Why}, which needs a lease: it is stopped once, because its current run has none");
             return true;
         }
 
@@ -154,7 +159,7 @@ internal static class RollingUpdate
         }
         else if (item.Component.Spec.IsLeased && !held.Spec.IsLeased && !draft.Input.IsStopped(held))
         {
-            draft.Wait(item, $"{item.Why}: waits until node {slot.Node.Name} says that it has stopped");
+            draft.Wait(item, $"{item.Why}: waiting until node {slot.Node.Name} reports that it has stopped");
         }
         else
         {
@@ -187,7 +192,10 @@ internal static class RollingUpdate
         return true;
     }
 
-    /// <summary>With <c>rollback: data</c> a copy is kept before a new version begins, and comes back before the former one does. Null when neither is waited for.</summary>
+    /// <summary>
+    /// With <c>rollback: data</c>, a copy is made before a new version starts and restored before the previous version returns.
+    /// Returns the reason for waiting on either, or null.
+    /// </summary>
     private static string? AwaitedData(PlanDraft draft, Sorted item)
     {
         var (held, copy) = (item.Assignment!, draft.Input.StandbyOf(item.Assignment!));
@@ -197,11 +205,25 @@ internal static class RollingUpdate
         }
 
         // Until 0.6: the rest is for clusters with nodes of 0.4.
-        return Standbys.AreKept(item.Component, held) && copy?.Kept?.Version != item.Component.Version
-            ? $"first a copy of its data is kept, which can come back{(held.Standby is null ? "; no other node keeps a standby of it yet" : copy is { Problem.Length: > 0 } ? $": {copy.Problem}" : "")}"
-            : !DataReturns.IsDue(draft.Input.State, item.Component, held, copy) ? null
-            : DataReturns.Trouble(draft.Input.State, item.Component, held) is { } job ? $"its data from before the update comes back first, which job {job.Id} could not do ({job.Message}); it is tried again every 10 minutes, and 'pryvd component rollback {item.Component.Name}' goes back without it"
-            : "its data from before the update comes back first";
+        if (Standbys.AreKept(item.Component, held) && copy?.Kept?.Version != item.Component.Version)
+        {
+            const string copying = "first a copy of its data is made for a possible rollback";
+            if (held.Standby is null)
+            {
+                return $"{copying}; no other node has a standby of it yet";
+            }
+
+            return copy is { Problem.Length: > 0 } ? $"{copying}: {copy.Problem}" : copying;
+        }
+
+        if (!DataReturns.IsDue(draft.Input.State, item.Component, held, copy))
+        {
+            return null;
+        }
+
+        return DataReturns.Trouble(draft.Input.State, item.Component, held) is { } job
+            ? $"its data from before the update is restored first, which job {job.Id} could not do ({job.Message}); the restore is retried every 10 minutes, and 'pryvd component rollback {item.Component.Name}' rolls back without the data"
+            : "its data from before the update is restored first";
     }
 
     private static void Change(NodeSlot slot, Action<NodeSlot> change)
@@ -220,13 +242,15 @@ internal static class RollingUpdate
         Obstacle.OfTags(slot, item.Component.Spec)
         ?? Obstacle.OfRoom(slot, item.Component.Spec, item.Instance, item.Assignment!.Spec.Resources, parallel: null);
 
-    /// <summary>Its node does not fit the new spec. Another node may get it, unless its data ties it to this one.</summary>
+    /// <summary>
+    /// Handles a node that does not fit the new spec. The instance may move, unless its data ties it to the node.
+    /// </summary>
     private static bool Leave(PlanDraft draft, Sorted item, string misfit)
     {
         var why = $"{item.Why}, which does not fit node {draft.Input.NameOf(item.Assignment!.Node)}: {misfit}";
         if (!Buckets.IsMovable(item.Component, item.Assignment) || !draft.HasRoom(item))
         {
-            draft.Wait(item, $"{why}; change the component, make room on that node, or bring {item.Instance} elsewhere with 'pryvd component move {item.Instance}'", needsPerson: !draft.IsMakingRoom);
+            draft.Wait(item, $"{why}; change the component, free resources on that node, or move {item.Instance} with 'pryvd component move {item.Instance}'", needsPerson: !draft.IsMakingRoom);
             return false;
         }
 

@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>Finds a node for each instance of one component, while other components take space too.</summary>
+/// <summary>Finds a node for each instance of one component, while other components consume capacity too.</summary>
 internal sealed class Search
 {
     private const int FewSites = 4;
@@ -35,11 +35,14 @@ internal sealed class Search
 
     public Crowd Crowd => _crowd;
 
-    /// <summary>Everything that can be an obstacle, as text. It is equal for components that fit on the same nodes.</summary>
+    /// <summary>All placement requirements as text. It is equal for components that fit on the same nodes.</summary>
     public string Demands { get; }
 
-    /// <summary>The best node, or null (R4): fewest of the component on the node, then in each failure domain, then the most free space.</summary>
-    /// <param name="parallel">How many instances may be starting on the node; null for no limit.</param>
+    /// <summary>
+    /// Returns the best node, or null (R4): the fewest instances of the component on the node, then in each failure domain, then
+    /// the most free capacity.
+    /// </summary>
+    /// <param name="parallel">Maximum number of instances that may be starting on the node, or null for no limit.</param>
     public Candidate? Best(InstanceId instance, int? parallel)
     {
         if (_sites.All.Count > FewSites && BestOfFirst(instance, parallel) is { } ideal)
@@ -59,7 +62,7 @@ internal sealed class Search
         return best;
     }
 
-    /// <summary>Gives the instance to the node; returns its port numbers, or null when none are left.</summary>
+    /// <summary>Assigns the instance to the node and returns its port numbers, or null if no ports are left.</summary>
     public IReadOnlyDictionary<string, int>? Take(Candidate candidate, InstanceId instance)
     {
         var ports = GivenPorts.Of(candidate.Slot, _component.Spec, instance, null, _input.State.Settings);
@@ -72,7 +75,7 @@ internal sealed class Search
         return ports;
     }
 
-    /// <summary>The obstacles on all nodes, the most frequent first.</summary>
+    /// <summary>Summarizes the obstacles on all nodes, the most frequent first.</summary>
     public string WhyNone(InstanceId instance, int? parallel)
     {
         var why = _pool.All
@@ -86,8 +89,8 @@ internal sealed class Search
     }
 
     /// <summary>
-    /// The node with the most free space that no other node can beat in spread; null when none of the first classes has one. So most searches need no
-    /// look at all failure domains.
+    /// Returns the node with the most free capacity among those with an unbeatable spread, or null if the first classes have
+    /// none. This saves most searches from scanning all failure domains.
     /// </summary>
     private Candidate? BestOfFirst(InstanceId instance, int? parallel)
     {
@@ -109,7 +112,7 @@ internal sealed class Search
         return best is not null && _pool.ByRoom.Count <= FirstClasses ? new Candidate(best, 0, bound) : null;
     }
 
-    /// <summary>Whether a node of the site can be better than the best one; looks at the site only.</summary>
+    /// <summary>Whether any node of the site could beat the best candidate, judged from the site alone.</summary>
     private bool MayWin(Site site, Candidate? best) =>
         best is not { OnNode: 0 }
         || CompareDomains(site, best.InDomains) is var order && (order < 0 || (order == 0 && Rank.CompareRoom(site.Nodes.First, best.Slot) < 0));

@@ -4,8 +4,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Instances that run at set times. A run begins when it is due, on its node. One that takes longer than the pause between them is left alone; the times
-/// that pass meanwhile are left out. Times at which nobody could start it are made up for once.
+/// Classifies instances that run on a schedule. A run starts on its node when it is due. A run that lasts longer than the
+/// interval is not interrupted, and the times that pass meanwhile are skipped. Times at which the run could not be started are
+/// made up with one run.
 /// </summary>
 internal static class SetTimes
 {
@@ -16,7 +17,7 @@ internal static class SetTimes
         if (held.Wanted && held.Spec.Schedule is not null)
         {
             return RunOnce.IsDone(held, status) || RunOnce.HasGivenUp(held, status)
-                ? new Sorted(held.Instance, component, held, Bucket.Stop, "its run has ended")
+                ? new Sorted(held.Instance, component, held, Bucket.Stop, "its run has finished")
                 : new Sorted(held.Instance, component, held, Bucket.Keep, held.Reason);
         }
 

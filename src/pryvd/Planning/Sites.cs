@@ -3,12 +3,12 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>A class of nodes that tags allow, and its failure domains in the order of the spread.</summary>
+/// <summary>A class of nodes that meets the tag constraints, with its failure domains in the order of the spread.</summary>
 internal sealed record Site(NodeClass Nodes, string[] Domains);
 
 /// <summary>
-/// Where components with the same demands and spread may go. Most components of a cluster have the same ones, so this is computed once for all of
-/// them.
+/// The sites that are open to components with the same constraints and spread. Most components of a cluster share these, so they
+/// are computed once for all of them.
 /// </summary>
 internal sealed class Sites
 {
@@ -28,13 +28,16 @@ internal sealed class Sites
 
     public Site? Find(NodeClass nodes) => _byClass.GetValueOrDefault(nodes);
 
-    /// <summary>Equal for components that may go to the same places. Demands on a node's name are left out, since classes do not tell nodes apart by name.</summary>
+    /// <summary>
+    /// Returns a key that is equal for components with the same sites. Constraints on the node name are left out, because classes
+    /// do not distinguish nodes by name.
+    /// </summary>
     public static string KeyOf(ComponentSpec spec)
     {
         var key = new StringBuilder();
         foreach (var demand in spec.Constraints.Where(demand => !Tags.IsOfNode(demand)))
         {
-            // Each part has its length in front, because values may contain any character.
+            // Each field is prefixed with its length, because values may contain any character.
             key.Append(demand.Not ? '!' : '=').Append(demand.Key.Length).Append(':').Append(demand.Key);
             foreach (var value in demand.Values)
             {

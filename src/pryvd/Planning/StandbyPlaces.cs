@@ -6,12 +6,13 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Chooses the node that keeps the standby of each instance (S8): one in another failure domain, which could run the instance, as it chooses any node. A standby stays there until
-/// its node is drained, leaves, or is dead for as long as an instance may wait. While the home itself is away nothing changes, because the standby may be all that is left.
+/// Chooses the standby node of each instance (S8), preferring a node in another failure domain that could run the instance. A
+/// standby stays on its node until the node is drained, is removed, or has been dead for the failover delay. Nothing changes
+/// while the home node is unavailable, because the standby may be the last copy.
 /// </summary>
 internal static class StandbyPlaces
 {
-    /// <summary>In one plan. Each decision looks at all nodes.</summary>
+    /// <summary>Limits the decisions per plan, because each one scans all nodes.</summary>
     private const int Most = 100;
 
     public static void Plan(PlanDraft draft)
@@ -33,7 +34,7 @@ internal static class StandbyPlaces
         {
             if (Standbys.EachMs(input.State.Settings, item.Assignment!.Spec) == 0)
             {
-                draft.Keep(item, null, "no standby of it is wanted any more");
+                draft.Keep(item, null, "it no longer needs a standby");
             }
             else if (Best(draft, item.Assignment, kept) is { } slot)
             {
@@ -66,15 +67,31 @@ internal static class StandbyPlaces
         draft.Watch();
     }
 
-    /// <summary>Where the standby of an instance is, or why there is none; null where none is wanted.</summary>
+    /// <summary>Describes where an instance's standby is, or why it has none. Returns null if it needs none.</summary>
     public static string? Explain(PlanDraft draft, Assignment held)
     {
         var isWanted = Standbys.EachMs(draft.Input.State.Settings, held.Spec) > 0;
-        return held.Standby is { } keeper && draft.Pool.Find(keeper) is { } slot ? $"node {slot.Node.Name} keeps its standby{Where(draft, held, slot)}"
-            : !isWanted ? null
-            : !held.HomeMade ? "it gets a standby when its home is made"
-            : CommandVersions.Behind(draft.Input.State, CommandVersions.Fourth) is { } behind ? $"it gets a standby when node {behind.Name} has a newer version"
-            : Best(draft, held, []) is null ? "no other node can keep a standby of it" : "it gets a standby with the next plan";
+        if (held.Standby is { } keeper && draft.Pool.Find(keeper) is { } slot)
+        {
+            return $"node {slot.Node.Name} keeps its standby{Where(draft, held, slot)}";
+        }
+
+        if (!isWanted)
+        {
+            return null;
+        }
+
+        if (!held.HomeMade)
+        {
+            return "it gets a standby when its home has been created";
+        }
+
+        if (CommandVersions.Behind(draft.Input.State, CommandVersions.Fourth) is { } behind)
+        {
+            return $"it gets a standby when node {behind.Name} has a newer version";
+        }
+
+        return Best(draft, held, []) is null ? "no other node can keep a standby of it" : "it gets a standby with the next plan";
     }
 
     private static bool IsDue(PlanInput input, Sorted item)
@@ -91,17 +108,20 @@ internal static class StandbyPlaces
 
     private static string Why(PlanInput input, Assignment held) => held.Standby is { } keeper ? $"its standby leaves node {input.NameOf(keeper)}, which {WhyNot(input, held, keeper)}" : "it wants a standby";
 
-    /// <summary>Why a node keeps standbys no longer; null when it does.</summary>
+    /// <summary>Returns the reason why a node can no longer hold the standby, or null if it can.</summary>
     private static string? WhyNot(PlanInput input, Assignment held, NodeId keeper) => input.State.Nodes.Find(keeper) switch
     {
-        null or { IsGone: true } => "was taken out of the cluster",
+        null or { IsGone: true } => "was removed from the cluster",
         { State: NodeState.Draining or NodeState.Decommissioning } node => $"is {node.State.Word()}",
         { State: NodeState.Dead } when input.View.SilenceOf(keeper, input.Now) >= TimeSpan.FromMilliseconds(input.State.Settings.StandbyAfterMs) => "is dead",
         { } node when held.Spec.StaysIn is { Length: > 0 } key && input.State.Nodes.Find(held.Node) is { } home && Stays.TagOf(node, key) != Stays.TagOf(home, key) => $"has another {key} than its home",
         _ => null,
     };
 
-    /// <summary>In another failure domain than the home, the widest first; then where the instance could run; then the node that keeps the fewest; then the one with most room.</summary>
+    /// <summary>
+    /// Prefers another failure domain than the home's, widest first, then a node that could run the instance, then the one with
+    /// the fewest standbys, then the one with the most free capacity.
+    /// </summary>
     private static NodeSlot? Best(PlanDraft draft, Assignment held, Dictionary<NodeId, int> kept) => draft.Pool.All
         .Where(slot => slot.Node.Id != held.Node && slot.Node.Id != held.Standby && slot.Bar is null && Obstacle.OfTags(slot, Stays.SpecOf(draft.Input.State, held.Instance, held.Spec)) is null)
         .OrderBy(slot => Shared(draft, held, slot), StringComparer.Ordinal)
@@ -110,7 +130,9 @@ internal static class StandbyPlaces
         .ThenBy(slot => slot, Comparer<NodeSlot>.Create(Rank.CompareRoom))
         .FirstOrDefault();
 
-    /// <summary>A letter for each failure domain, the widest first: whether both nodes are in the same.</summary>
+    /// <summary>
+    /// Returns one letter per failure domain, widest first: 'b' if both nodes share the domain, and 'a' if they do not.
+    /// </summary>
     private static string Shared(PlanDraft draft, Assignment held, NodeSlot slot) => draft.Pool.Find(held.Node) is { } home
         ? string.Concat(held.Spec.Spread.Select(domain => Tags.ValueOf(slot, domain) == Tags.ValueOf(home, domain) ? 'b' : 'a'))
         : "";

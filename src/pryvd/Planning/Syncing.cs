@@ -6,8 +6,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Planning;
 
 /// <summary>
-/// Keeps the record of which followers have all that their primary has. A follower that is off while the primary goes on is taken out, once all others that are
-/// in sync have whatever it can have; it is in sync again when it has caught up. So few changes are written, however much the component writes.
+/// Maintains the record of which followers have all of their primary's data. A follower that is offline while the primary
+/// continues is marked out of sync, once all other in-sync followers have everything that it can have. It is in sync again when
+/// it has caught up. Few changes are written, however much the component writes.
 /// </summary>
 internal static class Syncing
 {
@@ -51,12 +52,12 @@ internal static class Syncing
 
         if (isThere && Succession.HasAllOf(input, primary, copy))
         {
-            draft.Sync(follower, DecisionAction.InSync, $"it has all that {primary.Instance} has", primary);
+            draft.Sync(follower, DecisionAction.InSync, $"it has caught up with {primary.Instance}", primary);
         }
         else if (!isThere && WhyOff(input, copy) is { } off && input.FormerPositionOf(primary)?.Applied >= off.Since.Value
             && others.TrueForAll(other => !other.InSync || !IsThere(input, other) || Succession.HasAllOf(input, primary, other)))
         {
-            draft.Sync(follower, DecisionAction.OutOfSync, $"{off.Why}, and {primary.Instance} goes on without it", primary);
+            draft.Sync(follower, DecisionAction.OutOfSync, $"{off.Why}, and {primary.Instance} continues without it", primary);
         }
         else if (isThere || copy.InSync)
         {
@@ -67,11 +68,31 @@ internal static class Syncing
     private static bool IsThere(PlanInput input, Assignment copy) =>
         Succession.IsThere(input.State, copy) && Health.Judge.LivenessOf(copy.Node, input.View, input.Timing, input.Now) == Liveness.Alive;
 
-    /// <summary>Since which index it is known to be off; null while only this leader thinks so.</summary>
-    private static (string Why, LogIndex Since)? WhyOff(PlanInput input, Assignment copy) =>
-        input.State.Nodes.Find(copy.Node) is not { } node ? null
-        : node.IsSilent || node.IsGone ? ($"node {node.Name} is {node.State.Word()}", node.Changed)
-        : input.Running.StatusOf(copy) is not { } status ? ("it is about to start", copy.Changed)
-        : status.State != InstanceState.Healthy ? ($"it is {status.State.Word()}", status.Changed)
-        : null;
+    /// <summary>
+    /// Returns why the replica is offline and the log index that recorded it, or null while only this leader has noticed.
+    /// </summary>
+    private static (string Why, LogIndex Since)? WhyOff(PlanInput input, Assignment copy)
+    {
+        if (input.State.Nodes.Find(copy.Node) is not { } node)
+        {
+            return null;
+        }
+
+        if (node.IsSilent || node.IsGone)
+        {
+            return ($"node {node.Name} is {node.State.Word()}", node.Changed);
+        }
+
+        if (input.Running.StatusOf(copy) is not { } status)
+        {
+            return ("it is about to start", copy.Changed);
+        }
+
+        if (status.State != InstanceState.Healthy)
+        {
+            return ($"it is {status.State.Word()}", status.Changed);
+        }
+
+        return null;
+    }
 }

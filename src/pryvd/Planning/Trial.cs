@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>How an instance does with the present version.</summary>
+/// <summary>How an instance is doing with the current version.</summary>
 internal enum TrialResult
 {
     Passed,
@@ -12,13 +12,15 @@ internal enum TrialResult
     Failed,
 }
 
-/// <summary>An instance that has the present version, as far as the update waits for it.</summary>
-/// <param name="Why">What is waited for, or what failed.</param>
-/// <param name="ByTime">Only time must pass.</param>
+/// <summary>An instance that has the current version, and whether the update has to wait for it.</summary>
+/// <param name="Why">What the update waits for, or what failed.</param>
+/// <param name="ByTime">Whether the wait only needs time to pass.</param>
 internal sealed record Trial(Sorted Item, TrialResult Result, string Why, bool ByTime = false)
 {
-    /// <param name="isOfChecks">Whether the process stays the same. Then only the node can say whether what is recorded is older than the changed checks.</param>
-    /// <returns>Null when the update does not wait for the instance: it should not run, or its node is away.</returns>
+    /// <param name="isOfChecks">Whether only the checks have changed. Only the node can then tell whether the recorded status
+    /// predates them.</param>
+    /// <returns>Null if the update does not wait for the instance, because it should not run or its node is
+    /// unavailable.</returns>
     public static Trial? Of(PlanDraft draft, Sorted item, bool isOfChecks)
     {
         if (item is not { Stays: true, Bucket: not Bucket.WaitForHome, Assignment: { Wanted: true } held } || held.RunVersion != item.Component.RunVersion || IsOnDead(draft, held))
@@ -34,7 +36,7 @@ internal sealed record Trial(Sorted Item, TrialResult Result, string Why, bool B
 
         if (isOfChecks && (status?.Note == StatusNote.ChecksAwaited || !HasTold(draft, held)))
         {
-            return new Trial(item, TrialResult.Trying, $"waits until the changed checks of {item.Instance} have passed");
+            return new Trial(item, TrialResult.Trying, $"waiting until the changed checks of {item.Instance} have passed");
         }
 
         return item.Component.Update.Stage is UpdateStage.Canary or UpdateStage.Rolling && WhyYoung(draft, item) is { } young
@@ -42,10 +44,13 @@ internal sealed record Trial(Sorted Item, TrialResult Result, string Why, bool B
             : new Trial(item, TrialResult.Passed, "");
     }
 
-    /// <summary>An instance that is healthy may still end a moment later. Null when it has been healthy for long enough for the next one to follow.</summary>
+    /// <summary>
+    /// A healthy instance may still crash shortly afterwards. Returns null once it has been healthy long enough for the next one
+    /// to follow.
+    /// </summary>
     public static string? WhyYoung(PlanDraft draft, Sorted item) =>
         draft.Input.Running.StatusOf(item.Assignment!) is { State: InstanceState.Healthy } status && draft.Input.TimeMs - draft.Input.State.PastMs(status.SinceMs) < item.Component.Spec.Updating.HealthyForMs
-            ? $"waits until {item.Instance} has been healthy for {Seconds(item.Component.Spec.Updating.HealthyForMs)}"
+            ? $"waiting until {item.Instance} has been healthy for {Seconds(item.Component.Spec.Updating.HealthyForMs)}"
             : null;
 
     private static Trial Unwell(PlanDraft draft, Sorted item, Assignment held, InstanceStatus? status)
@@ -64,15 +69,18 @@ internal sealed record Trial(Sorted Item, TrialResult Result, string Why, bool B
 
         return isTrial && status?.Note != StatusNote.Releasing && IsLate(draft, item.Component, held, status)
             ? new Trial(item, TrialResult.Failed, $"{item.Instance} was not healthy {Seconds(item.Component.Spec.Updating.DeadlineMs)} after it got version {version}{Said(status)}")
-            : new Trial(item, TrialResult.Trying, $"waits until {item.Instance} is healthy with version {version}");
+            : new Trial(item, TrialResult.Trying, $"waiting until {item.Instance} is healthy with version {version}");
     }
 
-    /// <summary>A hook has a limit of its own, so the time counts from its end.</summary>
+    /// <summary>The release hook has its own timeout, so the deadline counts from the hook's end.</summary>
     private static bool IsLate(PlanDraft draft, Component component, Assignment held, InstanceStatus? status) =>
         held.GivenMs > 0 && draft.Input.TimeMs - draft.Input.State.PastMs(held.Release > 0 && status is not null ? Math.Max(held.GivenMs, status.SinceMs) : held.GivenMs) > component.Spec.Updating.DeadlineMs
         && draft.Input.State.Nodes.Find(held.Node) is { State: NodeState.Ready or NodeState.Draining };
 
-    /// <summary>Whether its node has read the order, and the recorded status is what it says since. A node that is off for maintenance is not waited for.</summary>
+    /// <summary>
+    /// Whether the node has read the assignment, and the recorded status matches its latest report. A node that is down for
+    /// maintenance is not waited for.
+    /// </summary>
     private static bool HasTold(PlanDraft draft, Assignment held) =>
         draft.Input.State.Nodes.Find(held.Node) is not { State: NodeState.Ready or NodeState.Draining }
         || draft.Input.View.Find(held.Node) is { } node && node.Applied >= held.Changed.Value && !node.Differing.Contains(held.Instance);

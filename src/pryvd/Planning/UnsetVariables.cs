@@ -4,12 +4,14 @@ using Pryvd.Specs;
 
 namespace Pryvd.Planning;
 
-/// <summary>Instances that their nodes will not start, because their component names variables of the cluster that are not set for them.</summary>
+/// <summary>
+/// Finds instances that their nodes will not start, because the component uses cluster variables that are not set for them.
+/// </summary>
 internal static class UnsetVariables
 {
-    /// <param name="input">With the specs applied.</param>
-    /// <param name="plan">Of that input: it says which node an instance gets.</param>
-    /// <param name="specs">The components that are looked at.</param>
+    /// <param name="input">The input with the specs applied.</param>
+    /// <param name="plan">The plan for that input, which gives each instance's node.</param>
+    /// <param name="specs">The components to check.</param>
     public static IEnumerable<PlanWait> Of(PlanInput input, Plan plan, IEnumerable<ComponentSpec> specs)
     {
         foreach (var (spec, keys) in specs.Select(spec => (spec, KeysOf(spec))).Where(item => item.Item2.Count > 0))
@@ -30,7 +32,7 @@ internal static class UnsetVariables
         }
     }
 
-    /// <summary>Each with the other names under which it may be set.</summary>
+    /// <summary>Returns the variables that the spec uses, each with all names under which it may be set.</summary>
     public static IReadOnlyList<(string Key, IEnumerable<string> Names)> KeysOf(ComponentSpec spec) =>
     [
         .. ClusterVariables.KeysOf(spec).Select(key => (key, (IEnumerable<string>)[key])),

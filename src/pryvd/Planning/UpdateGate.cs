@@ -2,14 +2,13 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>How many more instances may get the new version now, and why no more (H5, R5, R10).</summary>
-/// <param name="Free">0 when none.</param>
-/// <param name="Why">Why none; empty when there is room.</param>
-/// <param name="ByTime">Only time must pass.</param>
+/// <summary>The number of further instances that may get the new version now, or the reason why none may (H5, R5, R10).</summary>
+/// <param name="Why">The reason if <paramref name="Free"/> is 0, otherwise empty.</param>
+/// <param name="ByTime">Whether the wait only needs time to pass.</param>
 internal sealed record UpdateGate(int Free, string Why, bool ByTime = false)
 {
-    /// <param name="trials">Of the instances that have the new version.</param>
-    /// <param name="left">How many have not.</param>
+    /// <param name="trials">The trials of the instances that have the new version.</param>
+    /// <param name="left">The number of instances that do not have it yet.</param>
     public static UpdateGate Of(PlanDraft draft, Component component, IReadOnlyList<Trial> trials, int left)
     {
         if (trials.FirstOrDefault(trial => trial.Result == TrialResult.Failed) is { } failed)
@@ -43,21 +42,24 @@ internal sealed record UpdateGate(int Free, string Why, bool ByTime = false)
 
         if (draft.Input.Running.Versions.LastThatRan(component) is not { } back)
         {
-            return new UpdateGate(0, $"the update is halted, because {failed.Why}; no version is known that ran before, so none comes back by itself");
+            return new UpdateGate(0, $"the update is halted, because {failed.Why}; no earlier version is known to have run, so there is no automatic rollback");
         }
 
         draft.Step(component, UpdateAction.RollBack, failed.Why, back.Version);
-        return new UpdateGate(0, $"version {back.Version} comes back, because {failed.Why}");
+        return new UpdateGate(0, $"rolling back to version {back.Version}, because {failed.Why}");
     }
 
-    /// <summary>All canaries are well. What is to be verified is verified on one of them; else a person decides.</summary>
+    /// <summary>
+    /// Called when all canaries are healthy. If the policy has a verification, it runs on one of them. Otherwise an operator
+    /// decides.
+    /// </summary>
     private static UpdateGate OfCanary(PlanDraft draft, Component component, IReadOnlyList<Trial> trials, int left)
     {
         if (component.Spec.Updating is not { Verify: not null, Canaries: > 0 })
         {
             return left == 0 || component.Spec.Updating.Canaries == 0
                 ? Promote(draft, component, "no instance waits for its canaries")
-                : new UpdateGate(0, $"{Names(trials)} runs well; 'pryvd component promote {component.Name}' goes on, 'pryvd component rollback {component.Name}' goes back");
+                : new UpdateGate(0, $"healthy on {Names(trials)}; 'pryvd component promote {component.Name}' continues, 'pryvd component rollback {component.Name}' rolls back");
         }
 
         var canary = (trials.FirstOrDefault(trial => trial.Item.Assignment!.Verify == component.RunVersion) ?? trials[0]).Item;
@@ -68,7 +70,7 @@ internal sealed record UpdateGate(int Free, string Why, bool ByTime = false)
 
         return draft.Input.Running.StatusOf(canary.Assignment)?.Note == StatusNote.Verified
             ? Promote(draft, component, $"version {component.Version} was verified on {canary.Instance}")
-            : new UpdateGate(0, $"waits until version {component.Version} is verified on {canary.Instance}");
+            : new UpdateGate(0, $"waiting until version {component.Version} is verified on {canary.Instance}");
     }
 
     private static UpdateGate Promote(PlanDraft draft, Component component, string why)

@@ -4,18 +4,19 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Planning;
 
-/// <summary>Where users leave a node that is short of processor, memory or disk, by its own score, and where they go (S3).</summary>
+/// <summary>
+/// Finds the instances whose users should move off a node that reports low CPU, memory or disk, and their destinations (S3).
+/// </summary>
 internal static class UserRelief
 {
-    /// <summary>Nodes with this score or less are relieved.</summary>
+    /// <summary>Nodes with this score or less are rebalanced.</summary>
     public const int Short = 20;
 
-    /// <summary>Only nodes with at least this score take users from them, so that nobody is sent back.</summary>
+    /// <summary>Only nodes with at least this score receive users, so that users are not moved back.</summary>
     public const int Good = 60;
 
-    /// <param name="state">The cluster as it is.</param>
-    /// <param name="scoreOf">What a node says of itself, 0 to 100; null when it says nothing.</param>
-    /// <param name="hooks">Those that a component needs.</param>
+    /// <param name="scoreOf">Returns a node's own score from 0 to 100, or null if it has not reported.</param>
+    /// <param name="hooks">The hooks that a component must have.</param>
     /// <returns>The instances with users on such nodes, the worst node first.</returns>
     public static IReadOnlyList<ReliefOf> Plan(ClusterState state, Func<NodeId, int?> scoreOf, IReadOnlyList<string> hooks) =>
         [.. state.UserCounts.Keys.Select(state.Running.Assignments.ServingOf).OfType<Assignment>()
@@ -38,5 +39,5 @@ internal static class UserRelief
     private static string NameOf(ClusterState state, Assignment held) => state.Nodes.Find(held.Node)?.Name ?? held.Node.Value;
 }
 
-/// <param name="To">Where users of the instance go; null when nobody can take them.</param>
+/// <param name="To">The destination of the instance's users, or null if no instance can take them.</param>
 internal sealed record ReliefOf(InstanceId From, NodeId Node, InstanceId? To, string Reason);

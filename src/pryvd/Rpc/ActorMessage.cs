@@ -1,6 +1,6 @@
 namespace Pryvd.Rpc;
 
-/// <summary>An actor as it stands in commands and between nodes.</summary>
+/// <summary>Converts an actor to and from its protobuf form, which is used in commands and between nodes.</summary>
 internal static class ActorMessage
 {
     public static Pryv.Internal.V1.Actor Of(Model.Actor actor) => new() { Node = actor.Node, Uid = actor.Uid, Pid = actor.Pid };

@@ -4,10 +4,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Pryvd.Rpc;
 
-/// <summary>What a caller is told when its call fails: a status that was meant for it, or that the log says why.</summary>
-/// <param name="lifetime">Tells whether the server is stopping.</param>
-/// <param name="statusOf">The status for an exception that is no <see cref="RpcException"/>; null for faults of the handler.</param>
-/// <param name="logger">For those faults.</param>
+/// <summary>
+/// Maps the failure of a call to a status: the one meant for the caller, or a generic one that refers to the log.
+/// </summary>
+/// <param name="lifetime">Shows whether the server is stopping.</param>
+/// <param name="statusOf">Maps an exception other than <see cref="RpcException"/> to a status, or returns null for a bug in the
+/// handler.</param>
+/// <param name="logger">Logs those bugs.</param>
 internal sealed class CallErrors(IHostApplicationLifetime lifetime, Func<Exception, RpcException?> statusOf, ILogger<CallErrors> logger) : CallInterceptor
 {
     protected override async Task<T> RunAsync<T>(ServerCallContext context, object? request, Func<Task<T>> next)
@@ -41,10 +44,10 @@ internal sealed class CallErrors(IHostApplicationLifetime lifetime, Func<Excepti
         }
 
         logger.LogError(failure, "The handler of {Method} failed", context.Method);
-        return new RpcException(new Status(StatusCode.Unknown, $"The handler of {context.Method} failed; the daemon's log says why."));
+        return new RpcException(new Status(StatusCode.Unknown, $"The handler of {context.Method} failed; see the daemon's log for the reason."));
     }
 
     private RpcException Ended(ServerCallContext context) => new(lifetime.ApplicationStopping.IsCancellationRequested
-        ? new Status(StatusCode.Unavailable, $"This node's daemon is stopping, so {context.Method} was ended; call again, or ask another node.")
-        : new Status(StatusCode.Cancelled, $"The caller of {context.Method} is gone, or its deadline has passed."));
+        ? new Status(StatusCode.Unavailable, $"This node's daemon is stopping, so {context.Method} was cancelled; try again, or use another node.")
+        : new Status(StatusCode.Cancelled, $"The caller of {context.Method} has disconnected, or its deadline has passed."));
 }

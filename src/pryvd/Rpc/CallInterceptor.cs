@@ -3,12 +3,12 @@ using Grpc.Core.Interceptors;
 
 namespace Pryvd.Rpc;
 
-/// <summary>One piece of code around every call, whatever its shape.</summary>
+/// <summary>Base class for interceptors that wrap unary and streaming calls with the same code.</summary>
 internal abstract class CallInterceptor : Interceptor
 {
-    /// <param name="context">The call.</param>
-    /// <param name="request">Null for a call with a stream of them.</param>
-    /// <param name="next">Runs its handler.</param>
+    /// <summary>Wraps one call.</summary>
+    /// <param name="request">Null for client-streaming and duplex calls.</param>
+    /// <param name="next">Runs the call's handler.</param>
     protected abstract Task<T> RunAsync<T>(ServerCallContext context, object? request, Func<Task<T>> next);
 
     public sealed override Task<TResponse> UnaryServerHandler<TRequest, TResponse>(

@@ -1,17 +1,21 @@
 namespace Pryvd.Rpc;
 
-/// <summary>Places for connections that anybody may open. When all are taken, the connection that has been idle for the longest gives way to a new one.</summary>
+/// <summary>
+/// Limits the number of connections that any client may open. At the limit, the connection that has been idle longest is closed
+/// to admit a new one.
+/// </summary>
 internal sealed class ConnectionPlaces(int most)
 {
     private readonly Lock _gate = new();
 
-    /// <summary>The longest idle first.</summary>
+    /// <summary>Idle connections, longest idle first.</summary>
     private readonly LinkedList<Place> _idle = [];
 
     private int _taken;
 
-    /// <param name="close">Closes this connection, should it have to give way. It must not wait.</param>
-    /// <returns>An idle place, to be given back; null when everybody else is being answered.</returns>
+    /// <summary>Acquires a slot for a new connection.</summary>
+    /// <param name="close">Closes the connection if it is evicted. Must not block.</param>
+    /// <returns>An idle slot that the caller must dispose, or null if all connections are busy.</returns>
     public Place? Take(Action close)
     {
         lock (_gate)
@@ -32,7 +36,7 @@ internal sealed class ConnectionPlaces(int most)
         }
     }
 
-    /// <summary>Of one connection.</summary>
+    /// <summary>The slot that one connection occupies.</summary>
     internal sealed class Place : IDisposable
     {
         private readonly ConnectionPlaces _places;
@@ -47,7 +51,7 @@ internal sealed class ConnectionPlaces(int most)
 
         public Action Close { get; }
 
-        /// <summary>The connection is not idle until the result is disposed of.</summary>
+        /// <summary>Marks the connection as busy until the result is disposed.</summary>
         public IDisposable Work()
         {
             lock (_places._gate)

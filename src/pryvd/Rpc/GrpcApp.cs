@@ -9,7 +9,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Pryvd.Rpc;
 
-/// <summary>A web server that serves gRPC alone: the local socket has one, the peer port another.</summary>
+/// <summary>Builds a gRPC-only web server. The local socket and the peer port each have one.</summary>
 internal static class GrpcApp
 {
     private const int MaxStreamsPerConnection = 1024;
@@ -17,9 +17,9 @@ internal static class GrpcApp
     private const int StreamWindowBytes = 1024 * 1024;
     private static readonly TimeSpan PingDelay = TimeSpan.FromSeconds(10);
 
-    /// <param name="log">For what the server and its services say.</param>
-    /// <param name="statusOf">See <see cref="CallErrors"/>.</param>
-    /// <param name="maxMessageBytes">The largest request that is taken.</param>
+    /// <summary>Creates the builder for a gRPC server.</summary>
+    /// <param name="statusOf">Maps exceptions to gRPC errors; see <see cref="CallErrors"/>.</param>
+    /// <param name="maxMessageBytes">Maximum request size.</param>
     public static WebApplicationBuilder Begin(Serilog.ILogger log, Func<Exception, RpcException?> statusOf, int maxMessageBytes)
     {
         var builder = ServerApp.Begin(log);
@@ -28,7 +28,7 @@ internal static class GrpcApp
         return builder;
     }
 
-    /// <summary>The server of what was begun; interceptors that were added see the errors that callers see.</summary>
+    /// <summary>Builds the server. Interceptors added earlier see the same errors as callers do.</summary>
     public static WebApplication Finish(this WebApplicationBuilder builder)
     {
         builder.Services.Configure<GrpcServiceOptions>(options => options.Interceptors.Add<CallErrors>());
@@ -37,7 +37,10 @@ internal static class GrpcApp
         return app;
     }
 
-    /// <summary>No minimum data rates and no limit for a whole body, since streams are long and quiet; pings notice a dead peer.</summary>
+    /// <summary>
+    /// Disables minimum data rates and the body size limit, because streams are long-lived and often idle. Pings detect dead
+    /// peers.
+    /// </summary>
     private static void Bound(KestrelServerOptions kestrel)
     {
         kestrel.ConfigureEndpointDefaults(listen => listen.Protocols = HttpProtocols.Http2);
@@ -51,7 +54,10 @@ internal static class GrpcApp
         kestrel.Limits.Http2.KeepAlivePingTimeout = PingDelay;
     }
 
-    /// <summary>Unary calls may finish while the server stops; a stream would hold it up for all of its patience.</summary>
+    /// <summary>
+    /// Cancels streaming calls when the server stops, because they would delay it for the whole shutdown timeout. Unary calls may
+    /// finish.
+    /// </summary>
     private static async Task EndStreamsAtStopAsync(HttpContext http, RequestDelegate next)
     {
         if (http.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method.Type is null or MethodType.Unary)

@@ -7,8 +7,9 @@ using System.Security.Cryptography.X509Certificates;
 namespace Pryvd.Rpc;
 
 /// <summary>
-/// Handlers for the channels of a client: <c>GrpcChannel.ForAddress("http://localhost", new() { HttpHandler = GrpcTransport.UnixSocket(path) })</c>.
-/// Each opens its own connections: a channel that does it by itself waits up to two minutes after a failed try.
+/// HTTP handlers for client channels: <c>GrpcChannel.ForAddress("http://localhost", new() { HttpHandler =
+/// GrpcTransport.UnixSocket(path) })</c>. Each handler opens its own connections, because a channel that manages them backs off
+/// for up to two minutes after a failed attempt.
 /// </summary>
 public static class GrpcTransport
 {
@@ -23,7 +24,7 @@ public static class GrpcTransport
     /// <summary>HTTP/2 over a Unix socket; the host in the channel's address has no meaning.</summary>
     public static SocketsHttpHandler UnixSocket(string path) => Handler((_, cancel) => OpenAsync(path, cancel));
 
-    /// <summary>The same over any stream that leads to such a socket. Opening one may take as long as it needs.</summary>
+    /// <summary>HTTP/2 over any stream that leads to a daemon's Unix socket. There is no connect timeout.</summary>
     public static SocketsHttpHandler Over(Func<CancellationToken, ValueTask<Stream>> open)
     {
         var handler = Handler((_, cancel) => open(cancel));
@@ -31,13 +32,13 @@ public static class GrpcTransport
         return handler;
     }
 
-    /// <summary>A connection to a Unix socket.</summary>
+    /// <summary>Connects to a Unix socket.</summary>
     public static ValueTask<Stream> OpenAsync(string path, CancellationToken cancel) =>
         ConnectAsync(new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified), new UnixDomainSocketEndPoint(path), cancel);
 
     /// <summary>
-    /// Mutual TLS 1.3. Both functions are asked at every handshake, so that the next connection uses a renewed certificate or authority.
-    /// <paramref name="validateServer"/> alone decides whether the server is the right one.
+    /// Mutual TLS 1.3. Both callbacks run at every handshake, so new connections use a renewed certificate or CA.
+    /// <paramref name="validateServer"/> is the only check of the server's identity.
     /// </summary>
     public static SocketsHttpHandler MutualTls(Func<X509Certificate2> clientCertificate, RemoteCertificateValidationCallback validateServer)
     {

@@ -2,17 +2,20 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Rpc
 {
-    /// <summary>A request that counts once however often it is sent: every message with a request_id, as it is generated, but the reply that gives one out.</summary>
+    /// <summary>
+    /// An idempotent request: it takes effect once, however often it is sent. Implemented by every generated message with a
+    /// request_id field, except the reply that issues an id.
+    /// </summary>
     internal interface IIdentifiedRequest
     {
-        /// <summary>Empty until it has one.</summary>
+        /// <summary>Empty until an id is assigned.</summary>
         string RequestId { get; set; }
     }
 
-    /// <summary>One that starts an operation.</summary>
+    /// <summary>A request that starts an operation.</summary>
     internal interface IStartingRequest : IIdentifiedRequest
     {
-        /// <summary>For the history; empty where nobody says why.</summary>
+        /// <summary>The reason to record in the history; empty if none was given.</summary>
         string Cause { get; }
     }
 }

@@ -2,13 +2,19 @@ using Grpc.Core;
 
 namespace Pryvd.Rpc;
 
-/// <summary>Tells a broken connection from the other side's answer. The client reports either as UNAVAILABLE or INTERNAL; only the first comes with an exception.</summary>
+/// <summary>
+/// Distinguishes a broken connection from an error returned by the server. The gRPC client reports both as UNAVAILABLE or
+/// INTERNAL, but attaches an exception only for a broken connection.
+/// </summary>
 public static class LostCall
 {
     public static bool Is(RpcException failure) =>
         failure.StatusCode is StatusCode.Unavailable or StatusCode.Internal && failure.Status.DebugException is not null;
 
-    /// <summary>What broke the connection, or what the other side answered; the client's own text lists exceptions.</summary>
+    /// <summary>
+    /// Returns the cause of the connection failure, or the server's error message. The gRPC client's own message is a list of
+    /// exceptions.
+    /// </summary>
     public static string Reason(RpcException failure) =>
         Is(failure) ? $"it cannot be reached: {failure.Status.DebugException!.GetBaseException().Message}" : failure.Status.Detail;
 }

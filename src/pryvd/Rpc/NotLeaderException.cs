@@ -1,4 +1,4 @@
 namespace Pryvd.Rpc;
 
-/// <summary>Nobody here could answer as leader just now; the call may be tried again with the same request id.</summary>
-public sealed class NotLeaderException() : Exception("This node does not lead, or no longer.");
+/// <summary>This node cannot answer as leader right now. The call may be retried with the same request id.</summary>
+public sealed class NotLeaderException() : Exception("This node is not the leader, or has just lost leadership.");

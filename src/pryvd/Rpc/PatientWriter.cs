@@ -2,12 +2,15 @@ using Grpc.Core;
 
 namespace Pryvd.Rpc;
 
-/// <summary>Writes to a reader that may be slow, up to a point; then the stream ends and says where to go on.</summary>
+/// <summary>
+/// Writes to a stream with a timeout. If the reader is too slow, the stream ends with an error that says where to resume.
+/// </summary>
 internal sealed class PatientWriter<T>(IServerStreamWriter<T> stream, TimeSpan patience, ServerCallContext context)
 {
     public const string ResumeTrailer = "pryvd-resume-position";
 
-    /// <param name="position">Where to go on after this message; empty where only a new beginning helps.</param>
+    /// <summary>Writes one message.</summary>
+    /// <param name="position">Where to resume after this message; empty if the reader would have to start over.</param>
     public async Task WriteAsync(T message, string position)
     {
         var write = stream.WriteAsync(message, context.CancellationToken);
@@ -17,18 +20,18 @@ internal sealed class PatientWriter<T>(IServerStreamWriter<T> stream, TimeSpan p
         }
         catch (TimeoutException)
         {
-            // The message is in the response already and reaches the reader before the trailers do. Cancelling the write
-            // would reset the stream and take both away.
+            // The message is already in the response and reaches the reader before the trailers. Cancelling the write would reset
+            // the stream and lose both.
             throw TooSlow(position);
         }
     }
 
     private RpcException TooSlow(string position)
     {
-        var advice = position.Length > 0 ? $"go on from position {position}" : "begin anew";
+        var advice = position.Length > 0 ? $"resume from position {position}" : "start again from the beginning";
         var trailers = position.Length > 0 ? new Metadata { { ResumeTrailer, position } } : [];
         return new RpcException(
-            new Status(StatusCode.ResourceExhausted, $"The reader took nothing for {patience.TotalSeconds:0.#} s, so the stream was ended; {advice}."),
+            new Status(StatusCode.ResourceExhausted, $"The stream was closed because the client read nothing for {patience.TotalSeconds:0.#} s; {advice}."),
             trailers);
     }
 }

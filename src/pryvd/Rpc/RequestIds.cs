@@ -6,7 +6,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Rpc;
 
-/// <summary>Request ids as calls carry them, in a field named request_id.</summary>
+/// <summary>Creates and validates the ids that calls carry in their request_id field.</summary>
 internal static class RequestIds
 {
     private const int Drawn = 64;
@@ -19,7 +19,7 @@ internal static class RequestIds
 
     public static RequestId New(LogIndex applied) => new(Convert.ToHexStringLower(Random()), applied);
 
-    /// <summary>Drawn for many ids at a time: what one costs is the call.</summary>
+    /// <summary>Random bytes are fetched for many ids at once, because the call to the generator dominates the cost.</summary>
     private static ReadOnlySpan<byte> Random()
     {
         const int bytes = RequestId.Length / 2;
@@ -33,8 +33,8 @@ internal static class RequestIds
         return _random.AsSpan(--_left * bytes, bytes);
     }
 
-    /// <summary>Gives a request that has a place for an id one, unless it has one.</summary>
-    /// <exception cref="Grpc.Core.RpcException">The id that it has is malformed.</exception>
+    /// <summary>Assigns an id to a request that supports one and has none yet.</summary>
+    /// <exception cref="Grpc.Core.RpcException">The request's id is malformed.</exception>
     public static void Ensure(IMessage request, LogIndex applied)
     {
         if (request is not IIdentifiedRequest identified)
@@ -48,11 +48,11 @@ internal static class RequestIds
         }
         else if (!RequestId.TryParse(identified.RequestId, out _))
         {
-            throw Errors.Invalid($"The request id '{Clip.To(identified.RequestId, 80)}' is malformed; take one from NewRequestId, or leave it out.");
+            throw Errors.Invalid($"The request id '{Clip.To(identified.RequestId, 80)}' is malformed. Get one from NewRequestId, or omit it.");
         }
     }
 
-    /// <summary>An envelope for what <paramref name="actor"/> asked with this id.</summary>
+    /// <summary>Creates the command envelope for a request of <paramref name="actor"/>.</summary>
     public static CommandEnvelope Envelope(string requestId, Model.Actor actor, string cause)
     {
         var envelope = new CommandEnvelope { Actor = ActorMessage.Of(actor), Cause = Signed(cause, actor) };
@@ -64,7 +64,7 @@ internal static class RequestIds
         return envelope;
     }
 
-    /// <summary>The cause of a change, which begins with whoever asked for it over HTTP.</summary>
+    /// <summary>Prefixes the cause of a change with the HTTP caller that requested it, if there is one.</summary>
     public static string Signed(string cause, Model.Actor actor) =>
         cause.StartsWith(actor.Remote, StringComparison.Ordinal) ? cause : $"{actor.Remote}: {cause}";
 }

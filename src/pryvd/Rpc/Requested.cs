@@ -3,11 +3,12 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Rpc;
 
-/// <summary>Reads what requests name.</summary>
+/// <summary>Parses the names given in requests.</summary>
 internal static class Requested
 {
-    /// <exception cref="Grpc.Core.RpcException">It is none.</exception>
+    /// <summary>Parses an instance id.</summary>
+    /// <exception cref="Grpc.Core.RpcException">The text is not an instance id.</exception>
     public static InstanceId Instance(string text) => InstanceId.TryParse(text, out var instance)
         ? instance
-        : throw Errors.Invalid($"'{Clip.To(text, Names.MaxName)}' is no instance; it is COMPONENT/NUMBER, such as {(SpecRules.IsComponentName(text) ? text : "core")}/0.");
+        : throw Errors.Invalid($"'{Clip.To(text, Names.MaxName)}' is not a valid instance. Use COMPONENT/NUMBER, such as {(SpecRules.IsComponentName(text) ? text : "core")}/0.");
 }

@@ -6,13 +6,12 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Rpc;
 
-/// <summary>What all web servers of the daemon have in common.</summary>
+/// <summary>Setup shared by all web servers of the daemon.</summary>
 internal static class ServerApp
 {
-    /// <summary>How long calls that are being answered may hold up a stop.</summary>
+    /// <summary>How long calls in progress may delay shutdown.</summary>
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(3);
 
-    /// <param name="log">For what the server says.</param>
     public static WebApplicationBuilder Begin(Serilog.ILogger log)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -22,7 +21,9 @@ internal static class ServerApp
         return builder;
     }
 
-    /// <summary>The command line hears signals and tells the daemon; its servers stop when the daemon says so.</summary>
+    /// <summary>
+    /// Disables the host's signal handling. The CLI handles signals and stops the daemon, which then stops its servers.
+    /// </summary>
     private sealed class NoSignals : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

@@ -3,7 +3,9 @@ using Pryvd.Health;
 
 namespace Pryvd.Sessions;
 
-/// <summary>The cluster's time on this node: the leader sees to it and tells the others with the answers to their reports.</summary>
+/// <summary>
+/// The cluster time on this node. The leader maintains it and sends it to the other nodes in the replies to their reports.
+/// </summary>
 public sealed class ClusterClock
 {
     private static readonly TimeSpan Memory = TimeSpan.FromMinutes(1);
@@ -11,12 +13,13 @@ public sealed class ClusterClock
     private readonly TimeProvider _clock;
     private readonly long _started;
 
-    /// <summary>How far each node's clock is from the count here, as of its last report.</summary>
+    /// <summary>Offset of each node's clock from the local elapsed time, as of that node's last report.</summary>
     private readonly ConcurrentDictionary<string, (long OffsetMs, TimeSpan HeardAt)> _others = new();
     private volatile ClusterTime _time;
 
-    /// <param name="clock">This node's own.</param>
-    /// <param name="appliedMs">The time of the last command; zero where there is none yet.</param>
+    /// <summary>Creates the clock.</summary>
+    /// <param name="clock">This node's local clock.</param>
+    /// <param name="appliedMs">Time of the last applied command, or zero if there is none.</param>
     public ClusterClock(TimeProvider clock, long appliedMs)
     {
         (_clock, _started) = (clock, clock.GetTimestamp());
@@ -28,17 +31,19 @@ public sealed class ClusterClock
 
     public DateTimeOffset Now => DateTimeOffset.FromUnixTimeMilliseconds(NowMs);
 
-    /// <summary>Whether the nodes' clocks are far from it and not followed yet.</summary>
+    /// <summary>Whether the nodes' clocks differ widely from the cluster time, which has not followed them yet.</summary>
     public bool IsApart => _time.ApartSince is not null;
 
-    /// <summary>The right time, where this one is far ahead of it for certain.</summary>
+    /// <summary>The correct time if the cluster time is known to be far ahead of it; otherwise null.</summary>
     public long? BackToMs => _time.BackToMs;
 
     private long WallMs => Math.Max(0, _clock.GetUtcNow().ToUnixTimeMilliseconds());
 
     private TimeSpan Passed => _clock.GetElapsedTime(_started);
 
-    /// <summary>On the leader, again and again: follows the clocks of the nodes that were heard of late.</summary>
+    /// <summary>
+    /// Adjusts the cluster time toward the clocks of the nodes that reported recently. The leader calls this periodically.
+    /// </summary>
     public void Look(long appliedMs)
     {
         var passed = Passed;
@@ -51,9 +56,9 @@ public sealed class ClusterClock
         _time = _time.Follow(clocks, appliedMs, passed);
     }
 
-    /// <summary>On the leader: what another node's clock says.</summary>
+    /// <summary>Records the clock reading that another node reported. Used on the leader.</summary>
     public void Heard(string node, long clockMs) => _others[node] = (clockMs - (long)Passed.TotalMilliseconds, Passed);
 
-    /// <summary>What the leader says.</summary>
+    /// <summary>Adopts the time received from the leader.</summary>
     public void Told(long timeMs) => _time = new ClusterTime(timeMs, Passed);
 }

@@ -10,12 +10,13 @@ using Pryvd.Store;
 
 namespace Pryvd.Sessions;
 
-/// <summary>This node in its cluster, as a member or as an observer: its state and its ways to the peers.</summary>
+/// <summary>This node's participation in a cluster, as a member or an observer: its state and its connections to peers.</summary>
 public abstract class ClusterSession : IAsyncDisposable
 {
     private static readonly TimeSpan AddressPatience = TimeSpan.FromMilliseconds(500);
 
-    /// <param name="hasLog">Whether it keeps the entries themselves, too, as members do.</param>
+    /// <summary>Creates the session.</summary>
+    /// <param name="hasLog">Whether the node also stores the log entries, as members do.</param>
     private protected ClusterSession(SessionParts parts, StateStore store, bool hasLog)
     {
         (Parts, Store, Faults) = (parts, store, new Faults(parts.Logger, parts.Clock));
@@ -27,8 +28,8 @@ public abstract class ClusterSession : IAsyncDisposable
             store,
             new AppliedTail(store.Applied, onlyWhileRead: hasLog),
             parts.Folder.SnapshotsPath,
-            failure => parts.Logger.LogWarning("A snapshot for a peer could not be made, it is tried again: {Reason}", failure.Message),
-            fault => Faults.Note("a change of the cluster's state, which was refused on all nodes", fault));
+            failure => parts.Logger.LogWarning("Could not create a snapshot for a peer; will retry: {Reason}", failure.Message),
+            fault => Faults.Note("a change to the cluster state (rejected on all nodes)", fault));
         Pulls = new PullSlots();
         Copies = new PullCopies(store, parts.Folder.SnapshotsPath);
     }
@@ -44,7 +45,7 @@ public abstract class ClusterSession : IAsyncDisposable
 
     public PeerChannels Channels { get; }
 
-    /// <summary>Calls that only the leader can answer go this way.</summary>
+    /// <summary>Connections for forwarding the calls that only the leader can answer.</summary>
     internal ForwardLinks Forwarding { get; }
 
     public PeerCertificates Certificates { get; }
@@ -61,41 +62,43 @@ public abstract class ClusterSession : IAsyncDisposable
 
     public abstract Epoch Epoch { get; }
 
-    /// <summary>The members, as known here.</summary>
+    /// <summary>The Raft membership, as this node knows it.</summary>
     public abstract Configuration Configuration { get; }
 
-    /// <summary>Another node that leads, as known here.</summary>
+    /// <summary>The leader, or null if it is unknown or is this node.</summary>
     public abstract PeerAt? Leader { get; }
 
     public abstract Term Term { get; }
 
     public abstract LogIndex Commit { get; }
 
-    /// <summary>Whether this node leads and knows what is committed.</summary>
+    /// <summary>Whether this node is the leader and knows the commit index.</summary>
     public abstract bool Leads { get; }
 
-    /// <summary>Ends when the leader of now is not the leader any more.</summary>
+    /// <summary>Completes when the current leader is no longer the leader.</summary>
     public abstract Task LeaderMoved { get; }
 
-    /// <summary>How long ago a leader's word came in here; zero for a leader that has its quorum, null when none ever did.</summary>
+    /// <summary>
+    /// Time since the last message from a leader. Zero on a leader that has a quorum; null if no message was ever received.
+    /// </summary>
     public abstract TimeSpan? LeaderSilence { get; }
 
-    /// <summary>How long ago the state here was last known to hold all that was committed; null when it never was.</summary>
+    /// <summary>Time since the local state was last known to contain all committed entries; null if it never was.</summary>
     public abstract TimeSpan? Age { get; }
 
-    /// <summary>Ends with the reason when the node failed, with null when it was stopped.</summary>
+    /// <summary>Completes with the exception if the node failed, or with null if it was stopped.</summary>
     public abstract Task<Exception?> Ended { get; }
 
-    /// <summary>When the loop that matters last turned.</summary>
+    /// <summary>Timestamp of the last iteration of the session's main loop.</summary>
     public abstract long LastStepTimestamp { get; }
 
-    /// <summary>How long the disk has not come back from what it was asked to write; zero where nothing waits for it.</summary>
+    /// <summary>How long the pending disk write has been waiting; zero if none is pending.</summary>
     public virtual TimeSpan DiskSilence => TimeSpan.Zero;
 
-    /// <summary>Steps from here to a member: 0 for a member, null for an observer without an upstream.</summary>
+    /// <summary>Number of hops to a member: 0 for a member, null for an observer without an upstream.</summary>
     public abstract int? Depth { get; }
 
-    /// <summary>Whether observers may pull from here now.</summary>
+    /// <summary>Whether observers may currently pull from this node.</summary>
     public abstract bool MayServe { get; }
 
     internal StoreStateMachine StateMachine { get; }
@@ -104,30 +107,42 @@ public abstract class ClusterSession : IAsyncDisposable
 
     internal PullCopies Copies { get; }
 
-    /// <summary>Ends when the state applied here is at least as new as all writes acknowledged before the call; null when that cannot be confirmed now.</summary>
+    /// <summary>
+    /// Completes when the local state includes all writes acknowledged before the call. Returns null if that cannot be confirmed
+    /// now.
+    /// </summary>
     public abstract Task<LogIndex?> ReadIndexAsync();
 
-    /// <summary>Proposes a command here; only the leader takes it. Time is stamped by the caller, who is the leader.</summary>
+    /// <summary>Proposes a command on this node. Only the leader accepts it, and the leader stamps it with the time.</summary>
     public abstract Task<ProposalResult> ProposeAsync(CommandEnvelope envelope);
 
-    /// <summary>Entries that are committed and applied here and follow an index that is applied here, at least one while there are any; null when only a snapshot helps.</summary>
+    /// <summary>
+    /// Returns the locally applied entries after an applied index, at least one if there are any. Returns null if the reader
+    /// needs a snapshot instead.
+    /// </summary>
     public abstract IReadOnlyList<Entry>? ReadApplied(LogIndex after, int maxBytes);
 
-    /// <summary>Stops taking part; the state stays readable.</summary>
+    /// <summary>Stops participating in the cluster. The state stays readable.</summary>
     public abstract void Stop();
 
-    /// <summary>The node's name behind a node id, or the id where it is not known.</summary>
+    /// <summary>Returns the node name for a node id, or the id if the node is unknown.</summary>
     public string NameOfNode(string node) => Store.Read().State.Nodes.Find(new Model.NodeId(node))?.Name ?? node;
 
-    /// <summary>The node's name behind a member id, or the id where it is not known.</summary>
-    public string NameOf(MemberId id) => id.IsNone
-        ? ""
-        : Configuration.Find(id) is { } member ? NameOfNode(member.Node) : id.ToString();
+    /// <summary>Returns the node name for a member id, or the id if the member is unknown.</summary>
+    public string NameOf(MemberId id)
+    {
+        if (id.IsNone)
+        {
+            return "";
+        }
 
-    /// <summary>Whether a node votes, by its id.</summary>
+        return Configuration.Find(id) is { } member ? NameOfNode(member.Node) : id.ToString();
+    }
+
+    /// <summary>Whether the node with this id is a voter.</summary>
     internal bool IsVoter(string node) => Configuration is var configuration && configuration.All.Any(m => m.Node == node && configuration.IsVoter(m.Id));
 
-    /// <summary>A node was met at an address.</summary>
+    /// <summary>Records the address at which a node was seen.</summary>
     internal virtual void Met(string node, string address)
     {
         if (Configuration.All.FirstOrDefault(member => member.Node == node) is { } member)
@@ -136,14 +151,17 @@ public abstract class ClusterSession : IAsyncDisposable
         }
     }
 
-    /// <summary>Looks again where this node is reached: at the address from which it speaks to the members.</summary>
+    /// <summary>Detects this node's address again: the source address from which it connects to the members.</summary>
     internal Task LookAtAddressAsync()
     {
         var others = Configuration is { IsEmpty: false } known ? known.All : Parts.Peers.Read();
         return Parts.Own.LookAsync(others.Where(member => member.Node != NodeId).Select(member => Channels.Places.Of(member.Node, member.Address)[0]));
     }
 
-    /// <summary>At the start: what the cluster knows counts until the network says otherwise. A name that is not resolved at once is not waited for.</summary>
+    /// <summary>
+    /// At startup, uses the address stored in the cluster state until another one is detected. Does not wait for slow name
+    /// resolution.
+    /// </summary>
     internal Task RecallAddressAsync()
     {
         if (Store.Read().State.Nodes.Find(new Model.NodeId(NodeId)) is { } self)

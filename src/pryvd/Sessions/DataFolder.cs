@@ -1,14 +1,14 @@
 namespace Pryvd.Sessions;
 
-/// <summary>Where things lie in the data folder (/var/lib/pryvd, mode 0711).</summary>
+/// <summary>Paths within the data directory (/var/lib/pryvd, mode 0711).</summary>
 public sealed record DataFolder(string Path, string IdentityPath)
 {
     public string LogPath => System.IO.Path.Combine(Path, "log");
 
-    /// <summary>There in place of the log when this node observes; see <see cref="Pulling.ObserverMark"/>.</summary>
+    /// <summary>Exists instead of the log if this node is an observer; see <see cref="Pulling.ObserverMark"/>.</summary>
     public string ObserverPath => System.IO.Path.Combine(Path, "observer");
 
-    /// <summary>There once this node knows for certain that it was taken out of its cluster.</summary>
+    /// <summary>Exists once this node knows for certain that it was removed from its cluster.</summary>
     public string RemovedPath => System.IO.Path.Combine(Path, "removed");
 
     /// <summary>How often the node has started from this disk; see <see cref="StartCount"/>.</summary>

@@ -8,26 +8,29 @@ using Pryvd.Store;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Faults of this program that nobody foresaw. Each holds up only the work that it is in, which is tried again: what one part cannot take, such as
-/// somebody's component file, must not end this daemon, and after it each one that leads next.
+/// Tracks unexpected exceptions (bugs). Each one blocks only the task in which it occurred, and that task is retried. Input that
+/// one subsystem cannot handle, such as a user's component file, must not crash this daemon and then every following leader.
 /// </summary>
 public sealed class Faults(ILogger logger, TimeProvider clock)
 {
-    /// <summary>What has not failed for so long goes on again.</summary>
+    /// <summary>A task that has not failed for this long counts as recovered.</summary>
     private static readonly TimeSpan Lasting = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentDictionary<string, (string Reason, long At)> _last = new(StringComparer.Ordinal);
 
-    /// <summary>What is held up now, and why.</summary>
+    /// <summary>The tasks that are currently failing, with the reasons.</summary>
     public IReadOnlyList<(string Work, string Reason)> Now => [.. _last.Where(item => IsLasting(item.Value.At)).Select(item => (item.Key, item.Value.Reason)).OrderBy(item => item.Key, StringComparer.Ordinal)];
 
-    /// <summary>Whether only one piece of work has failed. After anything else, nothing that this daemon has can be relied on.</summary>
+    /// <summary>
+    /// Whether the exception affects only one task. After any other exception, none of the daemon's state can be trusted.
+    /// </summary>
     public static bool IsOfWork(Exception failure) => failure is not (InvariantException or StoreException or DiskException or LogDamageException or OutOfMemoryException);
 
-    /// <param name="work">What is held up, in the middle of a sentence.</param>
-    /// <param name="failure">Logged once for as long as it lasts.</param>
+    /// <summary>Records a failure.</summary>
+    /// <param name="work">Name of the blocked task, worded to fit in the middle of a sentence.</param>
+    /// <param name="failure">Logged only once while it keeps recurring.</param>
     public void Note(string work, Exception failure)
     {
         foreach (var over in _last.Where(item => !IsLasting(item.Value.At)))
@@ -39,7 +42,7 @@ public sealed class Faults(ILogger logger, TimeProvider clock)
         _last[work] = (failure.Message, clock.GetTimestamp());
         if (!isKnown)
         {
-            logger.LogError(failure, "A fault in pryvd holds up {Work}, which is tried again. Please report it", work);
+            logger.LogError(failure, "An internal error in pryvd blocks {Work}; will retry. Please report this bug", work);
         }
     }
 

@@ -5,11 +5,12 @@ using Pryvd.Hosting;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Until when the homes of this node were in use, in the cluster's time. It lies beside them: they may be on another disk than the log, and where little happens that ends hours before.
+/// Stores when this node's homes were last in use, in cluster time. The file is next to the homes because they may be on a
+/// different disk than the log, and in a quiet cluster the last log entry may be hours old.
 /// </summary>
 internal static class HomesTime
 {
-    /// <summary>Null where it was never noted, or their disk cannot be read.</summary>
+    /// <summary>Returns null if the time was never written or the disk cannot be read.</summary>
     public static long? Read(DataFolder folder)
     {
         try
@@ -37,7 +38,8 @@ internal static class HomesTime
         }
     }
 
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Writes the time durably.</summary>
+    /// <exception cref="IOException">The write failed.</exception>
     public static void Write(DataFolder folder, long timeMs) =>
         DurableFile.Write(folder.HomesTimePath, Encoding.ASCII.GetBytes(timeMs.ToString(CultureInfo.InvariantCulture)), UnixFileMode.UserRead | UnixFileMode.UserWrite);
 }

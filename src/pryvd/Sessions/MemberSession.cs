@@ -20,7 +20,10 @@ using Pryvd.Store;
 
 namespace Pryvd.Sessions;
 
-/// <summary>This node as a running member of its cluster: log, state, replica and the ways to the peers. Parts are closed in the reverse order of their making.</summary>
+/// <summary>
+/// This node as a running member of its cluster: log, state, replica and peer connections. These are closed in reverse order of
+/// creation.
+/// </summary>
 public sealed class MemberSession : ClusterSession
 {
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(10);
@@ -44,7 +47,7 @@ public sealed class MemberSession : ClusterSession
         BegunWith = store.Read().State.Settings;
         Runner = new ReplicaRunner(log, StateMachine, Transport, OptionsOf(BegunWith.HeartbeatMs, BegunWith.ElectionMs), Tick, NewSeed());
 
-        // Until the leader's duties have given out keys nobody is promoted.
+        // No member is promoted until the leader has distributed the cluster keys.
         Runner.SetPolicy(new AutopilotPolicy { Prepared = [] });
         Runner.Changed += OnChanged;
         Transport.Introduce(PeersIfUnknown());
@@ -57,7 +60,9 @@ public sealed class MemberSession : ClusterSession
 
     public PeerTransport Transport { get; }
 
-    /// <summary>The settings that the replica was given at its start; the log may hold newer ones that were still to be applied.</summary>
+    /// <summary>
+    /// The settings that the replica started with. The log may contain newer ones that had not been applied yet.
+    /// </summary>
     internal Settings BegunWith { get; }
 
     public override Epoch Epoch => LogIdentity.Epoch;
@@ -75,20 +80,35 @@ public sealed class MemberSession : ClusterSession
 
     public override bool Leads => !Runner.Ended.IsCompleted && Runner.Status is { Role: RaftRole.Leader, HasCommittedInTerm: true };
 
-    /// <summary>This member was elected and may not have begun to lead yet; when that ends or begins, <see cref="LeaderMoved"/> does.</summary>
+    /// <summary>
+    /// Whether this member won the election, even if it is not yet ready to lead. <see cref="LeaderMoved"/> completes when this
+    /// changes.
+    /// </summary>
     internal bool IsElected => Runner.Status.Role == RaftRole.Leader;
 
-    /// <summary>This member voted and does not any more: it must not keep what only voters hold.</summary>
+    /// <summary>Raised when this member stops being a voter, so that it can delete the data that only voters may hold.</summary>
     public event Action? CeasedToVote;
 
-    /// <summary>How long the leader of now has led; before it has led for a moment it knows nothing of the others.</summary>
+    /// <summary>
+    /// How long the current leader has been in office. A leader that was just elected knows nothing about the other nodes yet.
+    /// </summary>
     public TimeSpan LedFor => Stopwatch.GetElapsedTime(Volatile.Read(ref _ledSince));
 
     public override Task LeaderMoved => _leaderMoved.Task;
 
-    public override TimeSpan? LeaderSilence => Leads
-        ? TimeSpan.Zero
-        : Volatile.Read(ref _leaderHeardAt) is var at && at == 0 ? null : Stopwatch.GetElapsedTime(at);
+    public override TimeSpan? LeaderSilence
+    {
+        get
+        {
+            if (Leads)
+            {
+                return TimeSpan.Zero;
+            }
+
+            var at = Volatile.Read(ref _leaderHeardAt);
+            return at == 0 ? null : Stopwatch.GetElapsedTime(at);
+        }
+    }
 
     public override TimeSpan? Age
     {
@@ -114,15 +134,16 @@ public sealed class MemberSession : ClusterSession
 
     public override bool MayServe => Store.Applied > LogIndex.Zero;
 
-    /// <summary>Opens log and state, makes sure that they belong together, and starts.</summary>
-    /// <exception cref="SessionException">They do not, or a peer says that this log's time is over.</exception>
+    /// <summary>Opens the log and the state, checks that they match, and starts the session.</summary>
+    /// <exception cref="SessionException">The log and the state do not match, or a peer reports that the log is from an earlier
+    /// epoch.</exception>
     public static async Task<MemberSession> StartAsync(SessionParts parts, CancellationToken stop)
     {
         var log = DurableLog.Open(new LibcDisk(parts.Folder.LogPath), LogOptions.Default with { KeepsSpare = true });
         StateStore? store = null;
         using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(stop);
 
-        // Peers answer while the state is read.
+        // Query the peers while the state is being loaded.
         var checking = StartCheck.RunAsync(log.Identity, MembersOf(log), parts, giveUp.Token);
         try
         {
@@ -153,7 +174,7 @@ public sealed class MemberSession : ClusterSession
 
     internal override void Met(string node, string address) => Transport.Called(node, address);
 
-    /// <summary>A message of a peer, by the node that its certificate names.</summary>
+    /// <summary>Handles a message from a peer. <paramref name="fromNode"/> is the node named in the peer's certificate.</summary>
     public void Receive(Message message, string fromNode)
     {
         if (CommitToldBy(message) is { } commit && message.Term >= Runner.Status.Term)
@@ -172,7 +193,7 @@ public sealed class MemberSession : ClusterSession
         Runner.Receive(message);
     }
 
-    /// <summary>Only leaders send these.</summary>
+    /// <summary>Returns the commit index carried by a message that only leaders send, or null for other messages.</summary>
     private static LogIndex? CommitToldBy(Message message) => message switch
     {
         Message.Append m => m.Commit,
@@ -192,7 +213,7 @@ public sealed class MemberSession : ClusterSession
         envelope.TimeMs = Time.NowMs;
         var size = envelope.CalculateSize();
         return size > Limits.CommandBytes
-            ? Task.FromResult(new ProposalResult(ProposalStatus.Invalid, LogIndex.Zero, null, $"The command has {size} bytes, at most {Limits.CommandBytes} are taken; ask for less at a time."))
+            ? Task.FromResult(new ProposalResult(ProposalStatus.Invalid, LogIndex.Zero, null, $"The command is too large: {size} bytes, and the limit is {Limits.CommandBytes}. Split it into smaller requests."))
             : Runner.ProposeAsync(envelope.ToByteArray());
     }
 
@@ -201,7 +222,7 @@ public sealed class MemberSession : ClusterSession
 
     public override void Stop()
     {
-        // The thread that applies may wait for room on a full disk, and would be waited for.
+        // The apply thread may be waiting for free disk space, which would block the shutdown.
         Store.EndWaiting();
         Runner.Dispose();
     }
@@ -216,7 +237,7 @@ public sealed class MemberSession : ClusterSession
     private static IEnumerable<Member> MembersOf(DurableLog log) =>
         ConfigurationCodec.Decode(log.Configurations.Count > 0 ? log.Configurations[^1].Data : log.Base.Configuration).All;
 
-    /// <summary>The options for a cluster's timing settings.</summary>
+    /// <summary>Converts the cluster's timing settings to replica options.</summary>
     public static ReplicaOptions OptionsOf(int heartbeatMs, int electionMs) => new()
     {
         Raft = new RaftOptions
@@ -229,8 +250,9 @@ public sealed class MemberSession : ClusterSession
     };
 
     /// <summary>
-    /// The log may lag behind the state, or hold something else where the state ends, only if the installing of a snapshot
-    /// was interrupted; that is finished here. The state may lag behind the log's start never.
+    /// Checks the log against the state. The log may be behind the state, or conflict with the state's last entry, only if a
+    /// snapshot install was interrupted; this method completes the install. The state must never be older than the start of the
+    /// log.
     /// </summary>
     private static void Reconcile(DurableLog log, StateStore store, SessionParts parts)
     {
@@ -244,18 +266,20 @@ public sealed class MemberSession : ClusterSession
         {
             throw new SessionException(
                 $"the log in {parts.Folder.LogPath} ends at {log.Last}, but the state has applied {store.Applied}: acknowledged entries were lost. "
-                + $"Do not go on with it: {parts.HowToRejoin}");
+                + $"Do not keep using this log: {parts.HowToRejoin}");
         }
 
         if (store.Applied < log.Base.Position.Index)
         {
             throw new SessionException(
                 $"the state in {parts.Folder.Path} ends at {store.Applied}, but the log begins after {log.Base.Position.Index}: the state was lost or replaced by an old one. "
-                + $"Get it back from the peers: {parts.HowToRejoin}");
+                + $"Restore the state from the peers: {parts.HowToRejoin}");
         }
     }
 
-    /// <summary>The index of the snapshot that the database began as; its file is named by it.</summary>
+    /// <summary>
+    /// Returns the index of the snapshot from which the database was created. The index is part of the file name.
+    /// </summary>
     private static LogIndex InstalledIndex(DataFolder folder)
     {
         var name = File.ReadAllText(Path.Combine(folder.Path, "CURRENT")).Trim();
@@ -267,11 +291,13 @@ public sealed class MemberSession : ClusterSession
 
     private static ulong NewSeed() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8));
 
-    /// <summary>A member that has no configuration yet answers those it was told of when it joined.</summary>
+    /// <summary>
+    /// Returns the peers recorded at join time if this member has no configuration yet, so that it can answer them.
+    /// </summary>
     private IEnumerable<Member> PeersIfUnknown() =>
         Runner.Status.Configuration.IsEmpty ? Parts.Peers.Read() : [];
 
-    /// <summary>A disk that is slow or full here must not hold up the replica.</summary>
+    /// <summary>Saves the peers' addresses. A slow or full disk must not block the replica here.</summary>
     private void RememberPeers(Configuration configuration)
     {
         try
@@ -280,7 +306,7 @@ public sealed class MemberSession : ClusterSession
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            Parts.Logger.LogWarning("The peers' addresses could not be kept: {Reason}", failure.Message);
+            Parts.Logger.LogWarning("Could not save the peers' addresses: {Reason}", failure.Message);
         }
     }
 

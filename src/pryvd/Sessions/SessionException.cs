@@ -2,20 +2,24 @@ using Pryvd.Model;
 
 namespace Pryvd.Sessions;
 
-/// <summary>This node cannot go on as the member that it was; the message says why and what to do.</summary>
+/// <summary>This node cannot continue as the same cluster member. The message says why and what to do.</summary>
 public sealed class SessionException(string message) : Exception(message)
 {
-    /// <summary>Where the node runs, when this machine is a copy of it.</summary>
+    /// <summary>The address of the original node, if this machine is a clone of it.</summary>
     public string? RunsAt { get; init; }
 
-    /// <summary>Whether it ends once other nodes have been upgraded.</summary>
+    /// <summary>Whether the error goes away once other nodes have been upgraded.</summary>
     public bool IsForNow { get; init; }
 
-    /// <summary>The disk is an older copy, with the homes as they were at this time; null for any other. What the cluster remembers can be had from the others.</summary>
+    /// <summary>
+    /// If the disk is an older copy, the time from which its homes date; otherwise null. The cluster state can be fetched from
+    /// the other nodes.
+    /// </summary>
     public long? DiskMs { get; init; }
 
-    /// <param name="folder">On that disk.</param>
-    /// <param name="state">As the disk has it.</param>
+    /// <summary>Creates the error for a disk that is an older copy.</summary>
+    /// <param name="folder">The data directory on that disk.</param>
+    /// <param name="state">The state stored on that disk.</param>
     public static SessionException OfOldDisk(DataFolder folder, ClusterState state) =>
-        new("The disk is an older copy: it lacks what this node had before. The node gets the state of the cluster from the others; the data of its instances is as old as the disk.") { DiskMs = Math.Max(1, HomesTime.Read(folder) ?? state.TimeMs) };
+        new("The disk is an older copy: it lacks data that this node had before. The node fetches the cluster state from the other nodes; the data of its instances is as old as the disk.") { DiskMs = Math.Max(1, HomesTime.Read(folder) ?? state.TimeMs) };
 }

@@ -7,7 +7,7 @@ using Pryvd.Store;
 
 namespace Pryvd.Sessions;
 
-/// <summary>What a session is made from.</summary>
+/// <summary>The dependencies of a session.</summary>
 public sealed class SessionParts(DataFolder folder, NodeIdentity identity, PeerBook peers, OwnAddress own, string datacenter, TimeProvider clock, ILogger logger)
 {
     private volatile NodeIdentity _identity = identity;
@@ -18,28 +18,26 @@ public sealed class SessionParts(DataFolder folder, NodeIdentity identity, PeerB
 
     public PeerBook Peers { get; } = peers;
 
-    /// <summary>Where peers reach this node.</summary>
+    /// <summary>The address at which peers reach this node.</summary>
     public OwnAddress Own { get; } = own;
 
-    /// <summary>Where this node is, as it says itself.</summary>
+    /// <summary>The datacenter that this node reports for itself.</summary>
     public string Datacenter { get; } = datacenter;
 
     public TimeProvider Clock { get; } = clock;
 
     public ILogger Logger { get; } = logger;
 
-    /// <summary>Of this daemon: no other one has it.</summary>
+    /// <summary>Unique id of this daemon process.</summary>
     public string Run { get; init; } = "";
 
-    /// <summary>How often this node has gone on with this disk, and for how many hours in all.</summary>
+    /// <summary>How many times this node has started from this disk, and its total running hours.</summary>
     public (long Starts, long Hours) Counted { get; private set; } = StartCount.Read(folder);
 
     public DiskTrust Trust { get; } = new();
 
-    /// <summary>It goes on once more.</summary>
     internal void CountStart() => Count(Counted.Starts + 1, Counted.Hours);
 
-    /// <summary>It has gone on for one more hour.</summary>
     internal void CountHour()
     {
         if (Trust.IsVerified)
@@ -48,9 +46,9 @@ public sealed class SessionParts(DataFolder folder, NodeIdentity identity, PeerB
         }
     }
 
-    /// <summary>The homes are in use now.</summary>
-    /// <param name="nowMs">The cluster's time.</param>
-    /// <param name="eachMs">It need not be noted if that was done less long ago.</param>
+    /// <summary>Records that the homes are in use now.</summary>
+    /// <param name="nowMs">The cluster time.</param>
+    /// <param name="eachMs">The write is skipped if the previous one is more recent than this.</param>
     internal void UseHomes(long nowMs, long eachMs)
     {
         lock (_homes)
@@ -68,7 +66,7 @@ public sealed class SessionParts(DataFolder folder, NodeIdentity identity, PeerB
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
-                Logger.LogWarning("It could not be noted beside the homes that they are in use: {Reason}", failure.Message);
+                Logger.LogWarning("Could not write the last-used time of the homes: {Reason}", failure.Message);
                 HomesTime.Forget(Folder);
             }
         }
@@ -79,7 +77,7 @@ public sealed class SessionParts(DataFolder folder, NodeIdentity identity, PeerB
     private readonly Lock _homes = new();
     private long _homesMs;
 
-    /// <summary>A disk that is full keeps nobody from going on.</summary>
+    /// <summary>Saves the counters. A failed write is only logged, so that a full disk does not stop the node.</summary>
     private void Count(long starts, long hours)
     {
         try
@@ -89,19 +87,19 @@ public sealed class SessionParts(DataFolder folder, NodeIdentity identity, PeerB
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            Logger.LogWarning("It could not be noted that this node goes on: {Reason}", failure.Message);
+            Logger.LogWarning("Could not write this node's start and uptime counters: {Reason}", failure.Message);
         }
     }
 
-    /// <summary>The state, where it was opened already.</summary>
+    /// <summary>Holds the state store if it was opened early during startup.</summary>
     internal StateAhead? Ahead { get; init; }
 
-    /// <summary>Who gets the state closes it.</summary>
+    /// <summary>Opens the state store. The caller must dispose it.</summary>
     internal Task<StateStore> OpenStateAsync() => Ahead?.Take() ?? Task.FromResult(StateStore.Open(Folder.Path));
 
-    /// <summary>The certificate was renewed.</summary>
+    /// <summary>Replaces the identity after a certificate renewal.</summary>
     public void Renewed(NodeIdentity identity) => _identity = identity;
 
-    /// <summary>What to do when log or state cannot be relied on any more.</summary>
+    /// <summary>Recovery instructions for when the log or the state can no longer be trusted.</summary>
     public string HowToRejoin => StateAnew.HowTo(Folder.Path);
 }

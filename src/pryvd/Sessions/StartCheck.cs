@@ -11,39 +11,45 @@ using Pryvd.Peers.Links;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Before a node goes on with what is on its disk, it asks the others. Did a recovery or restore begin a new epoch? Then this log's time is over, and a
-/// majority of old members must not go on beside the new cluster. Does the node run elsewhere? Then this machine is a copy of it, and starts nothing (M14). Did its
-/// log once have more? Then the disk is an old copy, and must not vote for others who lack what this node acknowledged. At the first start with this release it also asks whether all others know what it says.
+/// Checks with the peers before a node starts from its disk. If a recovery or restore began a new epoch, this log is obsolete,
+/// and a majority of old members must not run alongside the new cluster. If the node already runs elsewhere, this machine is a
+/// clone and starts nothing (M14). If the node's log was once longer, the disk is an old copy, and the node must not vote for
+/// candidates that lack entries it acknowledged. The first start with this release also checks that all peers run a compatible
+/// version.
 /// </summary>
 internal static class StartCheck
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>At the first start with this release.</summary>
+    /// <summary>Timeout of the version check at the first start with this release.</summary>
     private static readonly TimeSpan FirstPatience = TimeSpan.FromSeconds(2);
 
-    /// <summary>A copy tells the machine that it was made from that it is there.</summary>
+    /// <summary>How often a clone reports its existence to the machine that it was cloned from.</summary>
     public static readonly TimeSpan Pace = TimeSpan.FromSeconds(5);
 
-    /// <param name="own">Whose log is to run; without a member for an observer, which has none.</param>
-    /// <param name="known">Members as they were last known here, and where this node was. Read before this returns; the log may be changed from then on.</param>
-    /// <param name="parts">Of the session.</param>
-    /// <param name="stop">Gives up.</param>
-    /// <returns>Up to where the log of this member has been on its disk; beyond all that there can be when others saw this node start or go on later.</returns>
-    /// <exception cref="SessionException">This node does not go on.</exception>
+    /// <summary>Runs the checks.</summary>
+    /// <param name="own">Identity of the log to start. It has no member id for an observer, which has no log.</param>
+    /// <param name="known">The last known members, including this node's previous address. Enumerated before this method returns,
+    /// so the log may be changed afterwards.</param>
+    /// <returns>The highest log index that this member has had on disk, or the maximum index if peers have seen higher start or
+    /// uptime counters.</returns>
+    /// <exception cref="SessionException">This node must not start.</exception>
     public static Task<LogIndex> RunAsync(LogIdentity own, IEnumerable<Member> known, SessionParts parts, CancellationToken stop)
     {
         var members = known.Concat(parts.Peers.Read()).Where(member => member.Address.Length > 0).DistinctBy(member => member.Node).Take(Configuration.MaxMembers + 1).ToList();
         return Task.Run(() => AskAsync(own, members, parts, stop), stop);
     }
 
-    /// <summary>What a member of a past epoch is told.</summary>
+    /// <summary>Returns the error message for a member of an earlier epoch.</summary>
     public static string Over(Epoch own, Epoch newest, SessionParts parts) =>
-        $"the cluster was recovered or restored without this node: it is in epoch {newest}, this node's log is of epoch {own} and may hold what the cluster no longer has. "
+        $"the cluster was recovered or restored without this node. The cluster is in epoch {newest}; this node's log is from epoch {own} and may contain entries that the cluster no longer has. "
         + $"To rejoin, {parts.HowToRejoin}";
 
-    /// <summary>Ends when this node runs at none of these addresses, unless it is the daemon here that answers, or one of a former epoch.</summary>
-    /// <exception cref="SessionException">It does, so this machine is a copy.</exception>
+    /// <summary>
+    /// Checks that this node is not running at any of the addresses. Answers from this daemon itself or from an earlier epoch are
+    /// ignored.
+    /// </summary>
+    /// <exception cref="SessionException">The node is running elsewhere, so this machine is a clone.</exception>
     public static async Task RequireAloneAsync(SessionParts parts, Epoch epoch, IEnumerable<string> addresses, CancellationToken stop)
     {
         using var channels = ChannelsOf(parts);
@@ -55,12 +61,12 @@ internal static class StartCheck
             var place = places[Array.IndexOf(answers, other)];
             throw new SessionException(
                 $"this machine is a copy of node {parts.Identity.Cluster.NodeName}, which runs at {place}. Nothing is started here, and the disk stays as it is. "
-                + "To make a new node of this machine, run 'pryvd leave --force' here, give it another host name, and join with a new token. "
-                + "If it is to replace the other one, shut that one down for good, and then restart pryvd here.") { RunsAt = place };
+                + "To turn this machine into a new node, run 'pryvd leave --force' here, give it another host name, and join with a new token. "
+                + "To replace the other machine instead, shut it down permanently, and then restart pryvd here.") { RunsAt = place };
         }
     }
 
-    /// <summary>Goes on telling the other machine, so that its cluster can say that there is a copy.</summary>
+    /// <summary>Keeps contacting the original machine, so that its cluster can report the clone.</summary>
     public static async Task RemindAsync(SessionParts parts, string place, Func<bool> isRefused, CancellationToken stop)
     {
         while (isRefused())
@@ -71,7 +77,7 @@ internal static class StartCheck
             }
             catch (SessionException)
             {
-                // As before.
+                // Expected: the original is still running.
             }
 
             await Task.WhenAny(Task.Delay(Pace, stop)).ConfigureAwait(false);
@@ -95,7 +101,7 @@ internal static class StartCheck
         var answers = (await Task.WhenAll(members.Where(member => member.Node != self).Select(member => AskAsync(channels, question, member.Node, member.Address, stop))).ConfigureAwait(false))
             .OfType<LinkAnswer>().ToList();
 
-        // First, because what the others advise would bring this machine into the place of the other one.
+        // Check for a clone first: following the advice of the other errors would make this machine displace the original.
         await RequireAloneAsync(parts, own.Epoch, members.Where(member => member.Node == self).Select(member => member.Address).Concat(answers.SelectMany(answer => answer.Start?.Addresses ?? [])), stop).ConfigureAwait(false);
         var newest = new Epoch(answers.Select(answer => answer.NewerEpoch).Append(own.Epoch.Value).Max());
         if (newest > own.Epoch && !own.Member.IsNone)
@@ -106,7 +112,8 @@ internal static class StartCheck
         return answers.Exists(answer => answer.Start?.Starts > parts.Counted.Starts || answer.Start?.Hours > parts.Counted.Hours) ? new LogIndex(long.MaxValue) : new LogIndex(answers.Select(answer => answer.Start?.Acknowledged ?? 0).Append(0).Max());
     }
 
-    /// <exception cref="SessionException">A node runs a release that is too old to work beside this one.</exception>
+    /// <summary>Checks the versions of the peers.</summary>
+    /// <exception cref="SessionException">A node runs a release that is too old to work with this one.</exception>
     private static async Task RequireKnownAsync(PeerChannels channels, IEnumerable<Member> others, CancellationToken stop)
     {
         var answers = await Task.WhenAll(others.Select(async member =>
@@ -118,7 +125,7 @@ internal static class StartCheck
             }
             catch (RpcException)
             {
-                // It does not run, or not yet.
+                // The peer is not running, or has not started yet.
                 return null;
             }
         })).ConfigureAwait(false);
@@ -126,16 +133,18 @@ internal static class StartCheck
         {
             var (oldest, present) = (CommandVersions.ReleaseOf(CommandVersions.Beside), CommandVersions.ReleaseOf(CommandVersions.Known));
             throw new SessionException(
-                $"node {older.Node} runs pryvd {CommandVersions.ReleaseOf(older.CommandVersion)}, which does not work beside {present}. Nothing was changed. "
+                $"node {older.Node} runs pryvd {CommandVersions.ReleaseOf(older.CommandVersion)}, which is not compatible with {present}. Nothing was changed. "
                 + $"Install {oldest} here and on all other nodes; when all of them run it, upgrade them to {present}.") { IsForNow = true };
         }
     }
 
-    /// <summary>Nobody else is asked than who is meant, also where a node was met elsewhere.</summary>
+    /// <summary>
+    /// Creates separate channels that connect only to the given address, even if the node has been seen at another one.
+    /// </summary>
     private static PeerChannels ChannelsOf(SessionParts parts) =>
         new(() => parts.Identity.Certificate, new PeerCertificates(parts.Identity.Authority, _ => false), _ => { });
 
-    /// <summary>Null when none comes, which says nothing against us.</summary>
+    /// <summary>Returns null if the peer does not answer, which does not prevent the start.</summary>
     public static async Task<LinkAnswer?> AskAsync(
         PeerChannels channels, LinkOpening question, string node, string address, CancellationToken stop, TimeSpan? timeout = null)
     {
@@ -149,7 +158,8 @@ internal static class StartCheck
         }
         catch (Exception)
         {
-            // Nobody listens, another one answers, or not in time, or what is no answer: the link to it will meet the same, and says so.
+            // No listener, the wrong node, a timeout or an invalid answer. The regular link to this peer will hit the same error
+            // and report it.
             return null;
         }
     }

@@ -4,12 +4,12 @@ using Pryv.Consensus;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// How old the state here is: how long ago it was last known to hold everything that was committed. That a leader was heard a
-/// moment ago says nothing of a node that is still catching up with it.
+/// Tracks how stale the local state is: the time since it was last known to contain all committed entries. Recent contact with
+/// the leader is not enough, because the node may still be catching up.
 /// </summary>
 public sealed class StateAge
 {
-    /// <summary>Past this many the newest is replaced, which makes the state look older, never younger.</summary>
+    /// <summary>Beyond this many samples the newest is overwritten, which can only overestimate the age.</summary>
     private const int MaxMarks = 64;
 
     private readonly Lock _gate = new();
@@ -17,10 +17,13 @@ public sealed class StateAge
     private (LogIndex Commit, long At)? _newest;
     private long? _reachedAt;
 
-    /// <summary>At <paramref name="at"/> everything up to <paramref name="commit"/> was committed, and nothing more that is known of here.</summary>
-    /// <param name="commit">A lower one than was heard before counts as that: leaders tell followers only what those have.</param>
-    /// <param name="applied">What is applied here.</param>
-    /// <param name="at">A timestamp of <see cref="Stopwatch"/>.</param>
+    /// <summary>
+    /// Records that <paramref name="commit"/> was the highest known commit index at time <paramref name="at"/>.
+    /// </summary>
+    /// <param name="commit">A value below an earlier one is raised to it, because a leader caps the commit index at the entries
+    /// that the follower has.</param>
+    /// <param name="applied">The locally applied index.</param>
+    /// <param name="at">A <see cref="Stopwatch"/> timestamp.</param>
     public void Heard(LogIndex commit, LogIndex applied, long at)
     {
         lock (_gate)
@@ -39,7 +42,7 @@ public sealed class StateAge
         }
     }
 
-    /// <summary>Null when it is not known.</summary>
+    /// <summary>Returns null if the age is unknown.</summary>
     public TimeSpan? Of(LogIndex applied, long now)
     {
         lock (_gate)

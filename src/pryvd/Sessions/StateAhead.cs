@@ -3,8 +3,8 @@ using Pryvd.Store;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// The state of a node that starts, opened while its ports are: reading it takes longest where there is much. The first session
-/// takes it; a step that comes before closes it, since it may put something else in its place.
+/// Opens the state store at startup in parallel with the ports, because loading a large state is the slowest step. The first
+/// session takes the store. Any step that runs before the session closes it, because that step may replace the state.
 /// </summary>
 internal sealed class StateAhead : IAsyncDisposable
 {
@@ -14,14 +14,17 @@ internal sealed class StateAhead : IAsyncDisposable
 
     public static StateAhead Begin(DataFolder folder) => new(folder.Path);
 
-    /// <summary>Who gets it closes it, and hears why it could not be opened; null when somebody else did.</summary>
+    /// <summary>
+    /// Transfers ownership to the caller, who must dispose the store and handle a failure to open it. Returns null if the store
+    /// was already taken.
+    /// </summary>
     public Task<StateStore>? Take() => Interlocked.Exchange(ref _opening, null);
 
     public async ValueTask DisposeAsync()
     {
         if (Take() is { } opening)
         {
-            // Why it failed is found again by who opens it.
+            // A failure is ignored here: the next attempt to open the store will report it.
             await Task.WhenAny(opening).ConfigureAwait(false);
             if (opening.IsCompletedSuccessfully)
             {

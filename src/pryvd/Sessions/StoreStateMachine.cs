@@ -12,7 +12,9 @@ using Pryvd.Store;
 
 namespace Pryvd.Sessions;
 
-/// <summary>The store as a replica's state machine; snapshots on their way are files in a folder beside it.</summary>
+/// <summary>
+/// Adapts the store to the replica's state machine interface. Snapshots in transit are files in a directory next to the store.
+/// </summary>
 internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
 {
     private readonly Lock _gate = new();
@@ -24,11 +26,12 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
     private FileStream? _incoming;
     private (LogPosition Position, long Id, long Size) _incomingKey;
 
+    /// <summary>Creates the state machine.</summary>
     /// <param name="store">Owned by the caller.</param>
-    /// <param name="tail">Takes in what is applied.</param>
-    /// <param name="folder">For snapshots on their way; what an earlier run left there is of no use and goes.</param>
-    /// <param name="snapshotFailed">Told when a copy could not be made.</param>
-    /// <param name="commandFailed">Told of a fault in the program that refused a command.</param>
+    /// <param name="tail">Receives the applied entries.</param>
+    /// <param name="folder">Directory for snapshots in transit. Leftovers of an earlier run are deleted.</param>
+    /// <param name="snapshotFailed">Called when a snapshot could not be created.</param>
+    /// <param name="commandFailed">Called when an internal error caused a command to be rejected.</param>
     public StoreStateMachine(StateStore store, AppliedTail tail, string folder, Action<Exception> snapshotFailed, Action<Exception> commandFailed)
     {
         (_store, Tail, _folder, _snapshotFailed, _commandFailed) = (store, tail, folder, snapshotFailed, commandFailed);
@@ -36,12 +39,14 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
         DeleteLeft(folder);
     }
 
-    /// <summary>Deletes the copies of an earlier run. Snapshots that people have saved there stay.</summary>
+    /// <summary>
+    /// Deletes the temporary snapshots of an earlier run. Snapshots that users saved in the directory are kept.
+    /// </summary>
     internal static void DeleteLeft(string folder) => Directory.GetFiles(folder).Where(file => Copy().IsMatch(Path.GetFileName(file))).ToList().ForEach(File.Delete);
 
     public LogIndex Applied => _store.Applied;
 
-    /// <summary>What was applied last, for those who follow.</summary>
+    /// <summary>The most recently applied entries, for nodes that pull from this one.</summary>
     public AppliedTail Tail { get; }
 
     public IReadOnlyList<object?> Apply(IReadOnlyList<Entry> entries)
@@ -62,7 +67,8 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
         }
         catch (Exception failure) when (failure is SnapshotException or IOException or TimeoutException)
         {
-            // The copy could not be written, also because rows wait for room on a full disk; the state itself is as it was.
+            // The snapshot could not be written, for example because pending rows are waiting for free disk space. The state is
+            // unchanged.
             _snapshotFailed(failure);
             return null;
         }
@@ -101,7 +107,7 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
         return offset != _incoming!.Length || data.IsEmpty || TryKeep(_incoming, offset, data.Span) ? _incoming.Length : null;
     }
 
-    /// <summary>False when the disk is full.</summary>
+    /// <summary>Returns false if the disk is full.</summary>
     private static bool TryKeep(FileStream file, long offset, ReadOnlySpan<byte> data)
     {
         try
@@ -125,7 +131,7 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
             _incoming?.Dispose();
             _incoming = null;
 
-            // Out of the way of pieces that come late.
+            // Rename the file so that late chunks cannot overwrite it.
             File.Move(IncomingPath, received, overwrite: true);
         }
 
@@ -135,16 +141,16 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
             Tail.Clear(_store.Applied);
             return _store.Position == snapshot.Position
                 ? true
-                : throw new InvariantException($"the snapshot is of {_store.Position}, {snapshot.Position} was announced");
+                : throw new InvariantException($"the snapshot is at {_store.Position}, but {snapshot.Position} was announced");
         }
         catch (SnapshotException refusal) when (refusal.InnerException is StoreException)
         {
-            // Whole, but of a version that this build does not read: getting it again would not help.
+            // The snapshot is intact, but this build cannot read its version. Fetching it again would not help.
             throw new NewerCommandException(refusal.Message);
         }
         catch (SnapshotException)
         {
-            // Damaged on its way; it is sent again.
+            // The snapshot was corrupted in transit and will be sent again.
             File.Delete(received);
             return false;
         }
@@ -158,7 +164,9 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
 
     private string IncomingPath => Path.Combine(_folder, "incoming.db");
 
-    /// <summary>Also those that <see cref="PullCopies"/> makes, and the API for people.</summary>
+    /// <summary>
+    /// Matches temporary snapshot files, including those created by <see cref="PullCopies"/> and by the user API.
+    /// </summary>
     [GeneratedRegex(@"^((outgoing|pull)-[0-9a-f]+|save-[0-9a-f]{32}|incoming|received)\.db(\.tmp|-(wal|shm|journal))?$")]
     private static partial Regex Copy();
 
@@ -176,7 +184,9 @@ internal sealed partial class StoreStateMachine : IStateMachine, IDisposable
     }
 }
 
-/// <summary>The log or a snapshot holds what only a newer version understands: this node stops applying, and everything stays as it is.</summary>
+/// <summary>
+/// The log or a snapshot requires a newer version of pryvd. This node stops applying entries and changes nothing.
+/// </summary>
 internal sealed class NewerCommandException(string message) : Exception(message)
 {
     public NewerCommandException(NewerCommand newer, ClusterState state)

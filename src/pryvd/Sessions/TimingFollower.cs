@@ -4,10 +4,10 @@ using Pryvd.Model;
 
 namespace Pryvd.Sessions;
 
-/// <summary>Timing is a setting of the cluster: each node takes it over when it is applied here.</summary>
-/// <param name="taken">What the replica runs with. It has applied some of its log since, and this may be in it.</param>
-/// <param name="read">The settings as applied here now.</param>
-/// <param name="take">Given what differs.</param>
+/// <summary>Passes changes of the cluster's timing settings to the replica once they are applied on this node.</summary>
+/// <param name="taken">The settings that the replica started with. Entries applied since then may have changed them.</param>
+/// <param name="read">Returns the currently applied settings.</param>
+/// <param name="take">Called when the timing has changed.</param>
 internal sealed class TimingFollower(Settings taken, Func<Settings> read, Action<ReplicaOptions> take)
 {
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(1);

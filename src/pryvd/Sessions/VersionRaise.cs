@@ -8,17 +8,18 @@ using Pryvd.Model;
 namespace Pryvd.Sessions;
 
 /// <summary>
-/// Raises the cluster's version before the first command that needs it. A node stops applying at a command that it does not know, and at the raise itself.
-/// So neither may reach the log while there is such a node, or while one is being admitted.
+/// Raises the cluster version before the first command that needs it. An older node stops applying at an unknown command and at
+/// the raise itself, so neither may reach the log while such a node exists or is being admitted.
 /// </summary>
-/// <param name="state">The state that is applied here.</param>
-/// <param name="confirm">Ends when all that was committed is applied here; null when this node does not lead.</param>
+/// <param name="state">Returns the locally applied state.</param>
+/// <param name="confirm">Completes when all committed entries are applied locally; returns null if this node is not the
+/// leader.</param>
 /// <param name="propose">Writes a command to the log.</param>
 internal sealed class VersionRaise(Func<ClusterState> state, Func<Task<LogIndex?>> confirm, Func<CommandEnvelope, Task<ProposalResult>> propose)
 {
     private readonly SemaphoreSlim _turn = new(1);
 
-    /// <summary>Whether the command has to come this way. Nearly none does.</summary>
+    /// <summary>Whether the command must be proposed through this class. Very few commands must.</summary>
     public bool Concerns(CommandEnvelope command) =>
         (CommandVersions.Wanted(command) is > CommandVersions.First and var wanted && wanted > (state().Cluster?.ClusterVersion ?? wanted)) || BringsOlderNode(command);
 
@@ -27,9 +28,17 @@ internal sealed class VersionRaise(Func<ClusterState> state, Func<Task<LogIndex?
         await _turn.WaitAsync().ConfigureAwait(false);
         try
         {
-            return BringsOlderNode(command) ? await propose(command).ConfigureAwait(false)
-                : await confirm().ConfigureAwait(false) is null ? new ProposalResult(ProposalStatus.NotLeader, LogIndex.Zero, null, "leadership was lost")
-                : await RaiseAsync(command).ConfigureAwait(false) ?? await propose(command).ConfigureAwait(false);
+            if (BringsOlderNode(command))
+            {
+                return await propose(command);
+            }
+
+            if (await confirm() is null)
+            {
+                return new ProposalResult(ProposalStatus.NotLeader, LogIndex.Zero, null, "leadership was lost");
+            }
+
+            return await RaiseAsync(command) ?? await propose(command);
         }
         finally
         {
@@ -37,7 +46,7 @@ internal sealed class VersionRaise(Func<ClusterState> state, Func<Task<LogIndex?
         }
     }
 
-    /// <summary>Null when the command may be written.</summary>
+    /// <summary>Raises the version if needed. Returns null if the command may now be proposed.</summary>
     private async Task<ProposalResult?> RaiseAsync(CommandEnvelope command)
     {
         if (CommandVersions.Before(state(), command, out var version) is { } refusal)

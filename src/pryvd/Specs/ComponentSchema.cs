@@ -4,12 +4,12 @@ using System.Text.Json.Nodes;
 
 namespace Pryvd.Specs;
 
-/// <summary>The shape of component files as JSON Schema, for editors.</summary>
+/// <summary>Generates the JSON Schema of component files, for editors.</summary>
 public static class ComponentSchema
 {
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true, Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>docs/component.schema.json, with a line end at its end.</summary>
+    /// <summary>Returns the content of docs/component.schema.json, including the final newline.</summary>
     public static string Text()
     {
         var schema = new JsonObject

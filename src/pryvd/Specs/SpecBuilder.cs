@@ -3,27 +3,28 @@ using Pryvd.Model.Fields;
 
 namespace Pryvd.Specs;
 
-/// <summary>Makes the spec from a document whose shape was checked, with every default filled in.</summary>
-/// <param name="document">Of a component.</param>
-/// <param name="templates">The templates beside the file, by their paths.</param>
+/// <summary>Builds a spec from a document that passed schema validation, and fills in all defaults.</summary>
+/// <param name="document">The document of a component or part.</param>
+/// <param name="templates">The template files next to the component file, by path.</param>
 internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, string> templates)
 {
-    /// <summary>Keys that say what stands in a file: made from a template, or as it is.</summary>
+    /// <summary>The keys that give a file's content, either as a template or as literal text.</summary>
     private static readonly string[] FileTexts = ["template", "text"];
 
     /// <summary>Name of the part that the document describes; empty for a component.</summary>
     public string Part { get; private init; } = "";
 
-    /// <summary>Of the component that the part belongs to.</summary>
+    /// <summary>The ports of the parent component that belong to this part.</summary>
     private IReadOnlyList<PortSpec> PortsOfPart { get; init; } = [];
 
     public IReadOnlyList<SpecBuilder> Parts() =>
         [.. Entries("parts").Select(entry => new SpecBuilder(entry.Value as YamlMap ?? Nodes.Nothing, templates) { Part = entry.Key.Value, PortsOfPart = [.. Ports().Where(port => port.Part == entry.Key.Value)] })];
 
-    /// <param name="artifact">The artifact of the document; null when it has none.</param>
-    /// <param name="image">Id of the image that the artifact holds; null when it is none.</param>
-    /// <param name="stopSignal">The image's own; empty for the usual one.</param>
-    /// <param name="parts">What was built of <see cref="Parts"/>.</param>
+    /// <summary>Builds the spec.</summary>
+    /// <param name="artifact">The document's artifact, or null if it has none.</param>
+    /// <param name="image">Id of the image in the artifact, or null if the artifact is not an image.</param>
+    /// <param name="stopSignal">The image's stop signal; empty for the default.</param>
+    /// <param name="parts">The specs built from <see cref="Parts"/>.</param>
     public ComponentSpec Build(ArtifactRef? artifact, string? image = null, string stopSignal = "", params IReadOnlyList<ComponentSpec> parts)
     {
         var isPart = Part.Length > 0;
@@ -41,7 +42,7 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
         return WithPort((isPart ? PortsOfPart : spec.Ports) is [var only] ? only.Name : "", isPart || spec.Image is not null ? spec : spec with { Folders = standard.Folders });
     }
 
-    /// <summary>Whoever has a single port need not name it.</summary>
+    /// <summary>Fills in the port of checks and routes. A spec with a single port does not have to name it.</summary>
     private static ComponentSpec WithPort(string port, ComponentSpec spec) => spec with
     {
         Checks = [.. spec.Checks.Select(check => Checks.WithPort(check, port))],
@@ -49,13 +50,13 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
         Routes = [.. spec.Routes.Select(route => route.Port.Length == 0 ? route with { Port = port } : route)],
     };
 
-    /// <summary>A component has each hook once, and the hook knows its part.</summary>
+    /// <summary>Merges the hooks of all parts. A component has each hook only once, and each hook records its part.</summary>
     private static SortedDictionary<string, HookSpec> HooksOf(IReadOnlyList<ComponentSpec> parts) => new(
         parts.SelectMany(part => part.Hooks.Select(hook => KeyValuePair.Create(hook.Key, hook.Value with { Part = part.Name }))).DistinctBy(hook => hook.Key).ToDictionary(), StringComparer.Ordinal);
 
     private IReadOnlyList<PortSpec> Ports() => document.Find("ports") is { } ports ? Placement.Ports.Read(ports) : [];
 
-    /// <summary>The document with the texts that lie beside it.</summary>
+    /// <summary>Returns the document with the external template files inlined.</summary>
     private YamlMap WithTemplates() => With(document, "files", files => files is YamlList list ? list with { Items = [.. list.Items.Select(WithText)] } : files);
 
     private YamlNode WithText(YamlNode file) => file is not YamlMap map ? file : FileTexts.Aggregate(
@@ -64,14 +65,16 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
     private static YamlMap With(YamlMap map, string key, Func<YamlNode, YamlNode> change) =>
         map with { Entries = [.. map.Entries.Select(entry => entry.Key.Value == key ? KeyValuePair.Create(entry.Key, change(entry.Value)) : entry)] };
 
-    /// <summary>Paths of the texts and templates that lie beside the file, with the place in the document that names each.</summary>
+    /// <summary>
+    /// Returns the paths of the external text and template files, each with the document key that references it.
+    /// </summary>
     public IEnumerable<(string Path, string At)> Templates() => ((document.Find("files") as YamlList)?.Items ?? [])
         .SelectMany((item, position) => FileTexts.Select(key => (Outside: (item as YamlMap)?.Find(key) as YamlMap, At: $"files[{position}].{key}")))
         .Where(item => item.Outside?.Find("file") is YamlText)
         .Select(item => (item.Outside!.Text("file"), item.At))
         .Concat(Parts().SelectMany(part => part.Templates().Select(item => (item.Path, $"parts.{part.Part}.{item.At}"))));
 
-    /// <summary>Its content, where the document says that the cluster has it; else empty.</summary>
+    /// <summary>The SHA-256 hash by which the document refers to content that the cluster already has, or empty.</summary>
     public string Sha256 => (document.Find("image") ?? document.Find("artifact")) is YamlMap described ? described.Text("sha256") : "";
 
     private string? ImageName => document.Find("image") switch
@@ -81,7 +84,7 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
         _ => null,
     };
 
-    /// <summary>Path and format of the artifact as the document gives them; null for none.</summary>
+    /// <summary>Returns the path and format of the document's artifact, or null if there is none.</summary>
     public (string Path, ArtifactFormat Format)? Artifact()
     {
         if (ImageName is { } image)
@@ -99,7 +102,7 @@ internal sealed class SpecBuilder(YamlMap document, IReadOnlyDictionary<string, 
         return path is null ? null : (path, node is YamlMap described && described.Find("format") is YamlText format ? Contents.FormatOf(format.Value) : Contents.FormatOfName(path));
     }
 
-    /// <summary>Whether an image is a file beside the component file; else it is the name of one.</summary>
+    /// <summary>Whether the image is given as a file next to the component file, rather than as an image name.</summary>
     public static bool IsImageFile(string image) =>
         image.StartsWith('.') || image.StartsWith('/') || image.EndsWith(".tar", StringComparison.Ordinal) || Contents.FormatOfName(image) == ArtifactFormat.TarGz;
 

@@ -4,17 +4,18 @@ using Pryvd.Model.Fields;
 
 namespace Pryvd.Specs;
 
-/// <summary>What differs between two specs in the words of their files, for people. A default is nothing there.</summary>
+/// <summary>Lists the differences between two specs for display, in component file syntax. Default values are omitted.</summary>
 internal static class SpecChanges
 {
-    /// <summary>So much of a content's hash tells it from others.</summary>
+    /// <summary>Number of hash characters shown, enough to tell contents apart.</summary>
     private const int HashCharacters = 12;
 
     private const string Hash = "sha256";
 
-    /// <summary>What people know an entry of a list by.</summary>
+    /// <summary>The keys that identify a list entry for the user.</summary>
     private static readonly string[] Names = ["name", "path", "tag"];
 
+    /// <summary>Compares two specs.</summary>
     /// <param name="before">Null for a new component.</param>
     public static IReadOnlyList<FieldChange> Of(ComponentSpec? before, ComponentSpec after) =>
         [.. Between("", before is null ? null : SpecWords.Of(before), SpecWords.Of(after)).Where(change => change.Path != "component")];
@@ -22,10 +23,22 @@ internal static class SpecChanges
     private static IEnumerable<FieldChange> Between(string path, YamlNode? before, YamlNode? after, bool isEntry = false)
     {
         var (old, now) = (Shown(path, before), Shown(path, after));
-        return old == now ? []
-            : IsOf<YamlMap>(before, after) && !(isEntry && (before is null || after is null)) && (old, now) is not (("", "{}") or ("{}", "")) ? OfMaps(path, before as YamlMap, after as YamlMap)
-            : IsOf<YamlList>(before, after) && Items(before).Concat(Items(after)).ToList() is { Count: > 0 } items && items.TrueForAll(item => item is YamlMap) ? OfLists(path, Items(before), Items(after))
-            : [new FieldChange(path, old, now)];
+        if (old == now)
+        {
+            return [];
+        }
+
+        if (IsOf<YamlMap>(before, after) && !(isEntry && (before is null || after is null)) && (old, now) is not (("", "{}") or ("{}", "")))
+        {
+            return OfMaps(path, before as YamlMap, after as YamlMap);
+        }
+
+        if (IsOf<YamlList>(before, after) && Items(before).Concat(Items(after)).ToList() is { Count: > 0 } items && items.TrueForAll(item => item is YamlMap))
+        {
+            return OfLists(path, Items(before), Items(after));
+        }
+
+        return [new FieldChange(path, old, now)];
     }
 
     private static IEnumerable<FieldChange> OfMaps(string path, YamlMap? before, YamlMap? after) => Keys(before).Union(Keys(after), StringComparer.Ordinal)
@@ -37,14 +50,14 @@ internal static class SpecChanges
         return old.Keys.Union(now.Keys, StringComparer.Ordinal).SelectMany(name => Between($"{path}{name}", old.GetValueOrDefault(name), now.GetValueOrDefault(name), isEntry: true));
     }
 
-    /// <summary>Entries that have a name in common are told apart by their places.</summary>
+    /// <summary>Indexes list entries by name. Entries that share a name are indexed by position.</summary>
     private static Dictionary<string, YamlNode> Named(IReadOnlyList<YamlNode> items)
     {
         var names = items.Select(item => NameOf((YamlMap)item)).ToList();
         return items.Select((item, i) => (Name: names.Count(name => name == names[i]) == 1 ? $".{names[i]}" : $"[{i}]", item)).ToDictionary(entry => entry.Name, entry => entry.item, StringComparer.Ordinal);
     }
 
-    /// <summary>A check without a name goes by its kind, which is its first key.</summary>
+    /// <summary>A check without a name is identified by its kind, which is its first key.</summary>
     private static string NameOf(YamlMap item) => Names.Select(item.Find).OfType<YamlText>().FirstOrDefault()?.Value ?? item.Entries[0].Key.Value;
 
     private static IReadOnlyList<YamlNode> Items(YamlNode? node) => (node as YamlList)?.Items ?? [];

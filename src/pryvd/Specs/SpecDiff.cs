@@ -3,12 +3,13 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Specs;
 
-/// <summary>How a spec differs from the one that the cluster has.</summary>
-/// <param name="Change">new, changed or unchanged</param>
-/// <param name="Fields">In the order of their paths. For a new component, those that differ from the defaults.</param>
+/// <summary>The differences between a spec and the cluster's current one.</summary>
+/// <param name="Change">"new", "changed" or "unchanged".</param>
+/// <param name="Fields">The changed fields, sorted by path. For a new component, the fields that differ from the
+/// defaults.</param>
 public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldChange> Fields)
 {
-    /// <summary>The same for people (<see cref="SpecChanges"/>).</summary>
+    /// <summary>The changes in component file syntax, for display (<see cref="SpecChanges"/>).</summary>
     public IReadOnlyList<FieldChange> Words { get; private init; } = [];
 
     public const string New = "new";
@@ -17,10 +18,12 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
 
     public const string Unchanged = "unchanged";
 
-    /// <param name="present">The present component; null when there is none.</param>
+    /// <summary>Compares a spec with a component.</summary>
+    /// <param name="present">The current component, or null if it does not exist.</param>
     public static SpecDiff Of(Component? present, ComponentSpec spec) => OfText(present?.SpecJson, spec);
 
-    /// <param name="present">The present spec in canonical form; null when there is none.</param>
+    /// <summary>Compares a spec with a serialized one.</summary>
+    /// <param name="present">The current spec as canonical JSON, or null if there is none.</param>
     public static SpecDiff OfText(string? present, ComponentSpec spec)
     {
         var after = Flat(SpecJson.Write(spec));
@@ -40,7 +43,7 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
         .Select(path => new FieldChange(path, before.GetValueOrDefault(path, ""), after.GetValueOrDefault(path, "")))
         .Where(field => field.Old != field.New && !IsListAppearing(field));
 
-    /// <summary>Whether a list of named entries appears or disappears. Its entries show that already.</summary>
+    /// <summary>Whether a list of named entries appears or disappears. The changes of its entries already show this.</summary>
     private static bool IsListAppearing(FieldChange field) => (field.Old, field.New) is ("[]", "") or ("", "[]");
 
     private static SortedDictionary<string, string> Flat(string json)
@@ -53,7 +56,7 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
         return fields;
     }
 
-    /// <summary>Shows a check of the spec as the key `run: once` of the file.</summary>
+    /// <summary>Shows the spec's run-once check as `run: once`, the way it is written in the file.</summary>
     private static void ShowRun(SortedDictionary<string, string> fields)
     {
         var parts = fields.Keys.Where(path => path.StartsWith($"checks.{RunOnce.Check.Name}.", StringComparison.Ordinal)).ToList();
@@ -64,7 +67,7 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
         }
     }
 
-    /// <summary>The content of an image follows from its id.</summary>
+    /// <summary>Omits the artifact fields of an image, because the image id determines its content.</summary>
     private static void ShowImage(SortedDictionary<string, string> fields)
     {
         if (fields.ContainsKey("image.id"))
@@ -102,11 +105,12 @@ public sealed record SpecDiff(string Name, string Change, IReadOnlyList<FieldCha
         }
     }
 
-    /// <summary>The name by which people know an entry of a list.</summary>
+    /// <summary>Returns the name that identifies a list entry for the user.</summary>
     private static string? NameOf(JsonElement item) =>
         new[] { "name", "host", "key", "path" }.Select(key => item.TryGetProperty(key, out var name) ? name.GetString() : null).FirstOrDefault(name => name is not null);
 }
 
-/// <param name="Old">As JSON; empty when there was none.</param>
-/// <param name="New">As JSON; empty when it was removed.</param>
+/// <summary>One changed field.</summary>
+/// <param name="Old">The old value as JSON; empty if there was none.</param>
+/// <param name="New">The new value as JSON; empty if it was removed.</param>
 public sealed record FieldChange(string Path, string Old, string New);

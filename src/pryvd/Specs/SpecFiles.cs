@@ -7,22 +7,25 @@ using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Specs;
 
-/// <summary>Turns component files into specs, or into all their faults.</summary>
+/// <summary>Parses component files into specs, or reports all of their errors.</summary>
 public static class SpecFiles
 {
     public const int MaxFiles = 64;
 
     private const int MaxFaults = 100;
 
-    /// <summary>Name of an image's content. People know the image itself.</summary>
+    /// <summary>File name of an image's content. Users see only the image name.</summary>
     private const string ImageFile = "image.tar";
 
-    /// <summary>Reads all files. Each document is a component, and each component may be there only once. With any fault there are no specs.</summary>
+    /// <summary>
+    /// Parses all files. Each YAML document is one component, and each component may appear only once. If there is any error, no
+    /// specs are returned.
+    /// </summary>
     public static (IReadOnlyList<ComponentSpec> Specs, IReadOnlyList<SpecFault> Faults) Read(IReadOnlyList<SpecFile> files)
     {
         if (files.Count is 0 or > MaxFiles)
         {
-            return ([], [new SpecFault("", 1, 1, $"{files.Count} files were given; from 1 to {MaxFiles} can be read at once")]);
+            return ([], [new SpecFault("", 1, 1, $"{files.Count} files were given; the number must be between 1 and {MaxFiles}")]);
         }
 
         var specs = new List<ComponentSpec>();
@@ -34,13 +37,16 @@ public static class SpecFiles
 
         if (specs.Count == 0 && faults.Count == 0)
         {
-            faults.Add(new SpecFault(files[0].Name, 1, 1, "there is no component here; begin with 'component: NAME'"));
+            faults.Add(new SpecFault(files[0].Name, 1, 1, "no component found; start the file with 'component: NAME'"));
         }
 
         return faults.Count == 0 ? (specs, []) : ([], [.. faults.Take(MaxFaults)]);
     }
 
-    /// <summary>The artifacts and images of a file, as far as its text can be read. <see cref="Read(IReadOnlyList{SpecFile})"/> reports the faults.</summary>
+    /// <summary>
+    /// Lists the artifacts and images that a file references, as far as it can be parsed.
+    /// <see cref="Read(IReadOnlyList{SpecFile})"/> reports the errors.
+    /// </summary>
     public static IReadOnlyList<NamedContent> Contents(string yaml) =>
     [
         .. YamlTreeReader.Read("", yaml).Documents.OfType<YamlMap>()
@@ -52,7 +58,7 @@ public static class SpecFiles
             .Distinct(),
     ];
 
-    /// <summary>As <see cref="Contents"/>, of templates that lie beside the file.</summary>
+    /// <summary>Lists the external templates that a file references, as far as it can be parsed.</summary>
     public static IReadOnlyList<string> TemplatePaths(string yaml) =>
     [
         .. YamlTreeReader.Read("", yaml).Documents.OfType<YamlMap>()
@@ -65,9 +71,19 @@ public static class SpecFiles
 
     private static void Read(SpecFile file, List<ComponentSpec> specs, List<SpecFault> faults)
     {
-        if ((UnitFiles.IsOne(file.Yaml) ? "a unit of systemd" : Crontab.IsOne(file.Yaml) ? "a crontab" : null) is { } other)
+        string? other = null;
+        if (UnitFiles.IsOne(file.Yaml))
         {
-            faults.Add(new SpecFault(file.Name, 1, 1, $"this is {other}; 'pryvd component import {file.Name}' makes component files of it"));
+            other = "a systemd unit";
+        }
+        else if (Crontab.IsOne(file.Yaml))
+        {
+            other = "a crontab";
+        }
+
+        if (other is not null)
+        {
+            faults.Add(new SpecFault(file.Name, 1, 1, $"this is {other}; 'pryvd component import {file.Name}' converts it to component files"));
             return;
         }
 
@@ -86,7 +102,7 @@ public static class SpecFiles
 
             if (specs.Any(other => other.Name == spec.Name))
             {
-                faults.Add(Fault(file, new Places(document).Of("component"), $"component '{spec.Name}' is there twice; give each a name of its own"));
+                faults.Add(Fault(file, new Places(document).Of("component"), $"component '{spec.Name}' is defined twice; give each component a unique name"));
             }
 
             specs.Add(spec);
@@ -97,7 +113,7 @@ public static class SpecFiles
     {
         if (document is YamlMap other && other.Find("component") is null && other.Find("services") is YamlMap services)
         {
-            faults.Add(Fault(file, services.At, $"this is a compose file; 'pryvd component import {file.Name}' makes component files of it"));
+            faults.Add(Fault(file, services.At, $"this is a compose file; 'pryvd component import {file.Name}' converts it to component files"));
             return null;
         }
 
@@ -112,7 +128,7 @@ public static class SpecFiles
         var places = new Places(document);
         if (Misplaced((YamlMap)document) is { } key)
         {
-            faults.Add(Fault(file, key.At, $"'{key.Value}' says how one program runs; put it into the part that it belongs to"));
+            faults.Add(Fault(file, key.At, $"'{key.Value}' applies to a single program; move it into the part that it belongs to"));
             return null;
         }
 
@@ -133,7 +149,7 @@ public static class SpecFiles
         return builder.Build(artifact, image, stopSignal, parts);
     }
 
-    /// <summary>A key that belongs into a part and stands beside them.</summary>
+    /// <summary>Returns the first top-level key that belongs inside a part, if the document has parts.</summary>
     private static YamlText? Misplaced(YamlMap document) =>
         document.Find("parts") is null ? null : document.Entries.Select(entry => entry.Key).FirstOrDefault(key => SpecFields.OfPrograms.Contains(key.Value) || key.Value == "traffic");
 
@@ -141,10 +157,10 @@ public static class SpecFiles
         .SelectMany(part => part.Hooks.Keys.Select(hook => (part.Name, Hook: hook)))
         .GroupBy(item => item.Hook, StringComparer.Ordinal)
         .Where(hook => hook.Count() > 1)
-        .Select(hook => new SpecProblem($"parts.{hook.Last().Name}.hooks.{hook.Key}", $"{string.Join(" and ", hook.Select(item => item.Name))} both have this hook; a component has each once"));
+        .Select(hook => new SpecProblem($"parts.{hook.Last().Name}.hooks.{hook.Key}", $"{string.Join(" and ", hook.Select(item => item.Name))} both have this hook; a component can have each hook only once"));
 
     private static SpecProblem Missing((string Path, string At) template) =>
-        new(template.At, $"the template '{Clip.To(template.Path, 128)}' was not given with the file; put it there, beside the component file");
+        new(template.At, $"the template '{Clip.To(template.Path, 128)}' was not provided; put it next to the component file");
 
     private static IEnumerable<SpecProblem> Never(ComponentSpec spec) => spec.Schedule is { } schedule && RunTimes.Problem(schedule) is { } problem ? [new SpecProblem("schedule", problem)] : [];
 
@@ -170,8 +186,8 @@ public static class SpecFiles
         artifact = new ArtifactRef(facts?.Sha256 ?? new string('0', 64), facts?.Size ?? 0, format, isImage ? ImageFile : path[(path.LastIndexOf('/') + 1)..]);
         stopSignal = facts?.StopSignal ?? "";
         missing = pinned.Length == 0
-            ? $"the {(isImage ? "image" : "artifact")} '{Clip.To(path, 128)}' was not given with the file; put it there, beside the component file"
-            : $"no component of the cluster has '{Clip.To(path, 128)}' with this sha256 now; leave sha256 out to take {(isImage ? "the image as it is now" : "the file beside the component file")}";
+            ? $"the {(isImage ? "image" : "artifact")} '{Clip.To(path, 128)}' was not provided; put it next to the component file"
+            : $"no component of the cluster currently has '{Clip.To(path, 128)}' with this sha256; omit sha256 to use {(isImage ? "the current image" : "the file next to the component file")}";
         return isGiven;
     }
 
@@ -179,29 +195,30 @@ public static class SpecFiles
 }
 
 /// <summary>A component file as the client sent it.</summary>
-/// <param name="Name">For messages.</param>
-/// <param name="Artifacts">The content behind each artifact path of the file.</param>
+/// <param name="Name">The file name, used in messages.</param>
+/// <param name="Artifacts">Information about each artifact that the file references, by path.</param>
 public sealed record SpecFile(string Name, string Yaml, IReadOnlyDictionary<string, ArtifactFacts> Artifacts)
 {
-    /// <summary>The text behind each path of a template.</summary>
+    /// <summary>The text of each template, by path.</summary>
     public IReadOnlyDictionary<string, string> Templates { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>What components of the cluster have, by its sha256.</summary>
+    /// <summary>The artifacts that the cluster's components already use, by SHA-256 hash.</summary>
     public IReadOnlyDictionary<string, ArtifactFacts> Known { get; init; } = new Dictionary<string, ArtifactFacts>();
 }
 
-/// <param name="Sha256">64 hexadecimal digits, lower case.</param>
-/// <param name="Size">Bytes.</param>
-/// <param name="ImageId">Of an image: its id in container engines.</param>
-/// <param name="StopSignal">Of an image: the signal that stops its program; empty for the usual one.</param>
+/// <summary>Describes the content of an artifact.</summary>
+/// <param name="Sha256">64 lowercase hexadecimal digits.</param>
+/// <param name="Size">Size in bytes.</param>
+/// <param name="ImageId">For an image, its id in container engines.</param>
+/// <param name="StopSignal">For an image, the signal that stops its program; empty for the default.</param>
 public sealed record ArtifactFacts(string Sha256, long Size, string ImageId = "", string StopSignal = "");
 
-/// <summary>What a component file names and does not hold.</summary>
-/// <param name="IsFile">A path beside the file; else an image that a container engine knows.</param>
-/// <param name="Sha256">Which content is meant; empty for the one that is found now.</param>
+/// <summary>An artifact or image that a component file references.</summary>
+/// <param name="IsFile">True for a path next to the file; false for an image in a container engine.</param>
+/// <param name="Sha256">The pinned content hash; empty to use the current content.</param>
 public sealed record NamedContent(string Name, bool IsImage, bool IsFile, string Sha256 = "");
 
-/// <summary>A fault in a component file: what is wrong, where, and what to do. Line and column count from 1.</summary>
+/// <summary>An error in a component file: what is wrong, where, and what to do. Line and column are 1-based.</summary>
 public sealed record SpecFault(string File, int Line, int Column, string Message)
 {
     public override string ToString() => string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{File}:{Line}:{Column}: {Message}");

@@ -5,12 +5,12 @@ using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Specs;
 
-/// <summary>Writes the component file of a spec. Applying it changes nothing.</summary>
+/// <summary>Formats a spec as a component file. Applying that file yields the same spec.</summary>
 internal static class SpecText
 {
     public static string Of(ComponentSpec spec) => Of(SpecWords.Of(spec));
 
-    /// <param name="document">A component file.</param>
+    /// <summary>Formats the document of a component file.</summary>
     public static string Of(YamlMap document)
     {
         var file = new ComponentText();
@@ -18,7 +18,7 @@ internal static class SpecText
         return file.ToString();
     }
 
-    /// <summary>A value in one line, as in a file: <c>{http: /health, every: 5s}</c>.</summary>
+    /// <summary>Formats a value in YAML flow style: <c>{http: /health, every: 5s}</c>.</summary>
     public static string InLine(YamlNode? value) => value switch
     {
         null => "",

@@ -2,13 +2,13 @@ using Fluid;
 
 namespace Pryvd.Specs;
 
-/// <summary>Templates are Liquid. They can include nothing: all that one needs is in its text.</summary>
+/// <summary>Parses Liquid templates. Includes are not supported, so every template is self-contained.</summary>
 public static class Template
 {
-    // Made with the first template, since most nodes have none.
+    // Created on first use, because most nodes have no templates.
     private static readonly Lazy<FluidParser> Parser = new(() => new FluidParser());
 
-    /// <summary>What is wrong with the text, with its line; empty when it can be used.</summary>
+    /// <summary>Returns the template's syntax error with its line number, or an empty string if it is valid.</summary>
     public static string Problem(string text)
     {
         try
@@ -22,10 +22,11 @@ public static class Template
         }
     }
 
-    /// <exception cref="ParseException">It is no template.</exception>
+    /// <summary>Parses a template.</summary>
+    /// <exception cref="ParseException">The text is not a valid template.</exception>
     public static IFluidTemplate Parse(string text) => Parser.Value.Parse(text);
 
-    /// <summary>The library adds the place and the source line.</summary>
+    /// <summary>Strips the position and the source line that the library appends to its messages.</summary>
     private static string Cause(string message)
     {
         var line = message.Split('\n')[0].Trim();

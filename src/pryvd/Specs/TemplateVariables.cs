@@ -6,17 +6,22 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Specs;
 
-/// <summary>The variables of the cluster without which the templates of a component fail.</summary>
+/// <summary>Finds the cluster variables that a component's templates require.</summary>
 public static class TemplateVariables
 {
-    /// <summary>Keys as the templates write them. Of <c>var.limits.users</c> the variable may also be <c>limits</c>, with a map.</summary>
+    /// <summary>
+    /// Returns the keys as written in the templates. For <c>var.limits.users</c>, the variable may also be a map named
+    /// <c>limits</c>.
+    /// </summary>
     public static IReadOnlyList<string> Of(ComponentSpec spec) =>
     [
         .. spec.Parts.Append(spec).SelectMany(part => part.Files).Where(file => !file.IsText && file.Template.Contains("var", StringComparison.Ordinal))
             .SelectMany(file => KeysIn(file.Template)).Distinct(StringComparer.Ordinal),
     ];
 
-    /// <summary>A template reaches into a variable that is a map with the same dots that keys have.</summary>
+    /// <summary>
+    /// Returns the key and its dot-separated prefixes. Templates access map entries with the same dots that keys contain.
+    /// </summary>
     public static IEnumerable<string> Beginnings(string key)
     {
         for (var dot = key.Length; dot > 0; dot = key.LastIndexOf('.', dot - 1))
@@ -38,7 +43,7 @@ public static class TemplateVariables
 
         public HashSet<string> Needed { get; } = new(StringComparer.Ordinal);
 
-        /// <summary>The template asks whether they are set.</summary>
+        /// <summary>Variables whose existence the template tests.</summary>
         public HashSet<string> Asked { get; } = new(StringComparer.Ordinal);
 
         protected override Expression VisitMemberExpression(MemberExpression memberExpression)

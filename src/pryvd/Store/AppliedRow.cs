@@ -4,7 +4,9 @@ using Pryvd.Model;
 
 namespace Pryvd.Store;
 
-/// <summary>How far the rows on disk have come, and their digest; written with them in one transaction.</summary>
+/// <summary>
+/// The log position that the rows on disk reflect, and their digest. Written in the same transaction as the rows.
+/// </summary>
 internal sealed record AppliedRow(StoreProgress StoreProgress, MultisetHash Digest)
 {
     private const string Update =
@@ -29,7 +31,7 @@ internal sealed record AppliedRow(StoreProgress StoreProgress, MultisetHash Dige
         return row.Step() && row.Number(0) >= 0 && row.Number(1) >= 0 && row.Number(2) is >= 0 and <= Limits.MaxTimeMs && row.Number(5) >= 0
             && MultisetHash.TryParse(row.Text(3), out var digest) && EventPosition.TryParse(row.Text(4), out var pruned)
                 ? new AppliedRow(new StoreProgress(Position(row), row.Number(2), pruned, row.Number(5), row.Blob(6)), digest)
-                : throw new Model.Rows.RowDamageException("table applied does not say how far the state has come");
+                : throw new Model.Rows.RowDamageException("table applied has no valid log position");
     }
 
     public void Write(Statement update) => update

@@ -3,10 +3,10 @@ using SQLitePCL;
 
 namespace Pryvd.Store;
 
-/// <summary>One connection to one SQLite file; not to be used from two threads at once.</summary>
+/// <summary>A connection to one SQLite file. Not thread-safe.</summary>
 internal sealed class Database : IDisposable
 {
-    /// <summary>SQLITE_IOERR_SHMSIZE: the file beside the journal that tells what is where in it.</summary>
+    /// <summary>SQLITE_IOERR_SHMSIZE: the index file of the write-ahead log could not grow.</summary>
     private const int NoRoomForIndex = 10 | (19 << 8);
 
     private readonly SqliteConnection _connection;
@@ -49,7 +49,7 @@ internal sealed class Database : IDisposable
         }
     }
 
-    /// <summary>A statement that lives as long as the connection.</summary>
+    /// <summary>Prepares a statement that is disposed with the connection.</summary>
     public Statement Prepare(string sql)
     {
         var statement = new Statement(Handle, sql);
@@ -57,13 +57,13 @@ internal sealed class Database : IDisposable
         return statement;
     }
 
-    /// <summary>As <see cref="Prepare"/>, made once for each text: for what is asked all the time.</summary>
+    /// <summary>Like <see cref="Prepare"/>, but cached by SQL text. For frequent queries.</summary>
     public Statement PrepareKept(string sql) => _kept.TryGetValue(sql, out var statement) ? statement : _kept[sql] = Prepare(sql);
 
-    /// <summary>A statement that its user disposes of.</summary>
+    /// <summary>Prepares a statement that the caller must dispose.</summary>
     public Statement PrepareOnce(string sql) => new(Handle, sql);
 
-    /// <summary>Runs one or more statements whose rows are of no interest.</summary>
+    /// <summary>Runs one or more statements and ignores their rows.</summary>
     public void Execute(string sql) => SqliteException.ThrowExceptionForRC(raw.sqlite3_exec(Handle, sql), Handle);
 
     public long ReadNumber(string sql)
@@ -78,7 +78,7 @@ internal sealed class Database : IDisposable
         return statement.Step() ? statement.Text(0) : "";
     }
 
-    /// <summary>Moves the write-ahead log into the file; true when all of it was moved.</summary>
+    /// <summary>Checkpoints the write-ahead log. Returns true if all of it was written to the database file.</summary>
     public bool Checkpoint(int mode)
     {
         var code = raw.sqlite3_wal_checkpoint_v2(Handle, "main", mode, out var frames, out var moved);
@@ -91,10 +91,10 @@ internal sealed class Database : IDisposable
         return frames == moved;
     }
 
-    /// <summary>Whether a write failed because the disk is full. What it was part of can be rolled back, and made again later.</summary>
+    /// <summary>Whether a write failed because the disk is full. The transaction can be rolled back and retried later.</summary>
     public static bool IsFull(SqliteException failure) => failure.SqliteErrorCode == raw.SQLITE_FULL || failure.SqliteExtendedErrorCode == NoRoomForIndex;
 
-    /// <summary>Takes back what was not committed; SQLite may have done that already.</summary>
+    /// <summary>Rolls back the open transaction, unless SQLite has already done so.</summary>
     public void RollBack()
     {
         if (raw.sqlite3_get_autocommit(Handle) == 0)
@@ -103,7 +103,7 @@ internal sealed class Database : IDisposable
         }
     }
 
-    /// <summary>Ends the statement that is running now; may be called from any thread.</summary>
+    /// <summary>Interrupts the running statement. May be called from any thread.</summary>
     public void Interrupt() => raw.sqlite3_interrupt(Handle);
 
     public void Dispose()
@@ -116,11 +116,11 @@ internal sealed class Database : IDisposable
 /// <summary>How a database file is opened.</summary>
 internal enum DatabaseMode
 {
-    /// <summary>Made when it is not there.</summary>
+    /// <summary>Read-write; the file is created if it does not exist.</summary>
     Create,
 
     ReadWrite,
 
-    /// <summary>A file that nobody writes; no journal is looked for and none is made.</summary>
+    /// <summary>Read-only, for a file that never changes. No journal is read or created.</summary>
     Frozen,
 }

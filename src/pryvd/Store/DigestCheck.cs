@@ -3,14 +3,16 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Store;
 
-/// <summary>Computes the digest from the rows themselves.</summary>
+/// <summary>Recomputes the digest from the stored rows.</summary>
 internal static class DigestCheck
 {
     public static MultisetHash Recompute(Database database) =>
         Schema.TablesIn(database).Aggregate(default(MultisetHash), (digest, table) => Recompute(database, table, digest));
 
-    /// <summary>One look at rows and digest of the same moment, whoever writes meanwhile.</summary>
-    /// <exception cref="StoreException">They do not belong together.</exception>
+    /// <summary>
+    /// Compares the rows with the stored digest in one read transaction, so concurrent writes do not interfere.
+    /// </summary>
+    /// <exception cref="StoreException">The digests differ.</exception>
     public static bool Require(Database database, string path)
     {
         database.Execute("BEGIN");
@@ -18,8 +20,8 @@ internal static class DigestCheck
         {
             var (written, found) = (AppliedRow.Read(database).Digest, Recompute(database));
             return written == found ? true : throw new StoreException(
-                $"{path} is damaged: its rows have digest {found}, they were written with {written}. Nothing more is answered from it. "
-                + $"Look at the disk, then have the state anew: {StateAnew.HowTo(Path.GetDirectoryName(path)!)}");
+                $"{path} is damaged: its rows have digest {found}, but were written with {written}. No more requests are answered from it. "
+                + $"Check the disk, then fetch the state again: {StateAnew.HowTo(Path.GetDirectoryName(path)!)}");
         }
         finally
         {

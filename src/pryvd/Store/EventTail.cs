@@ -4,8 +4,8 @@ using Pryvd.Model;
 namespace Pryvd.Store;
 
 /// <summary>
-/// The newest events, in their order: all of entries after an index, up to which they are on disk. Each value is an unchanging view of
-/// an array that later values go on filling behind it, so only the newest value may be added to.
+/// The newest events, in order: those of all entries after the index up to which events are on disk. Each value is an immutable
+/// view of an array that later values keep appending to, so only the newest value may be added to.
 /// </summary>
 internal readonly struct EventTail
 {
@@ -17,10 +17,10 @@ internal readonly struct EventTail
 
     private EventTail(LogIndex onDisk, Event[]? items, int from, int to) => (OnDisk, _items, _from, _to) = (onDisk, items, from, to);
 
-    /// <summary>Up to this index the events are on disk and not here.</summary>
+    /// <summary>Events up to this index are on disk and not in this tail.</summary>
     public LogIndex OnDisk { get; }
 
-    /// <summary>The oldest first.</summary>
+    /// <summary>The events, oldest first.</summary>
     public ReadOnlySpan<Event> Items => _items.AsSpan(_from, _to - _from);
 
     public static EventTail None(LogIndex onDisk) => new(onDisk, null, 0, 0);
@@ -32,7 +32,7 @@ internal readonly struct EventTail
         return new EventTail(OnDisk, room._items, room._from, room._to + 1);
     }
 
-    /// <summary>Without those of entries up to <paramref name="index"/>, which are on disk now.</summary>
+    /// <summary>Returns the tail without the events of entries up to <paramref name="index"/>, which are now on disk.</summary>
     public EventTail After(LogIndex index)
     {
         var from = _from;

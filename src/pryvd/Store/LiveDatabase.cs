@@ -6,8 +6,8 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Store;
 
 /// <summary>
-/// The state that CURRENT names: what is held of it in memory, and the way of its rows to the disk. Only one thread at a
-/// time may apply.
+/// The database that CURRENT names: its in-memory state and the pipeline that writes its rows to disk. Only one thread at a time
+/// may apply entries.
 /// </summary>
 internal sealed class LiveDatabase : IDisposable
 {
@@ -30,7 +30,8 @@ internal sealed class LiveDatabase : IDisposable
 
     public Published Published { get; private set; }
 
-    /// <param name="failed">Told, on a thread of the store's own, when rows could not be written.</param>
+    /// <summary>Opens the database.</summary>
+    /// <param name="failed">Called on the store's writer thread if rows could not be written.</param>
     public static LiveDatabase Open(string path, StoreOptions options, Action<Exception> failed)
     {
         var opened = new List<Database>();
@@ -42,7 +43,7 @@ internal sealed class LiveDatabase : IDisposable
             var applied = AppliedRow.Read(writer);
             var published = Load(writer, applied.StoreProgress);
             var checkpointer = Opened(opened, OpenForWriting(path));
-            // Under FULL a checkpoint waits this long for readers of old pages, and rows wait with it.
+            // A FULL checkpoint waits this long for readers of old pages, and blocks row writes meanwhile.
             checkpointer.Execute("PRAGMA busy_timeout = 100");
             var reader = Opened(opened, Database.Open(path, DatabaseMode.ReadWrite));
             reader.Execute(ReadPool.Settings);
@@ -55,7 +56,7 @@ internal sealed class LiveDatabase : IDisposable
         }
     }
 
-    /// <summary>Makes an empty database and closes it.</summary>
+    /// <summary>Creates an empty database and closes it.</summary>
     public static void Create(string path)
     {
         using var database = OpenForWriting(path);
@@ -64,7 +65,7 @@ internal sealed class LiveDatabase : IDisposable
         database.Execute("COMMIT");
     }
 
-    /// <summary>Applies entries to what is in memory; their rows follow to the disk.</summary>
+    /// <summary>Applies entries to the in-memory state. Their rows are written to disk asynchronously.</summary>
     public BatchResult Apply(IReadOnlyList<Entry> entries)
     {
         var replies = new List<CommandReply?>(entries.Count);
@@ -84,7 +85,7 @@ internal sealed class LiveDatabase : IDisposable
         return new BatchResult(replies, stopped, [.. _faults]);
     }
 
-    /// <summary>Records a configuration that no entry holds.</summary>
+    /// <summary>Records a Raft configuration that is not in any log entry.</summary>
     public void BeginWith(ReadOnlyMemory<byte> configuration)
     {
         var progress = Published.StoreProgress with { Configuration = configuration };
@@ -95,8 +96,7 @@ internal sealed class LiveDatabase : IDisposable
     /// <inheritdoc cref="WriteBehind.TryFind"/>
     public bool TryFind(Table table, string key, out string? found) => _pending.TryFind(table, key, out found);
 
-    /// <summary>Returns when all that was applied before is on the disk, as far as a crash of this process goes.</summary>
-    /// <inheritdoc cref="WriteBehind.EndWaiting"/>
+    /// <summary>Stops all waiting for free disk space, because the node is shutting down.</summary>
     public void EndWaiting() => _pending.EndWaiting();
 
     /// <inheritdoc cref="WriteBehind.Flush"/>
@@ -105,14 +105,17 @@ internal sealed class LiveDatabase : IDisposable
     /// <inheritdoc cref="WriteBehind.TryFlush"/>
     public bool TryFlush() => _pending.TryFlush();
 
-    /// <summary>As <see cref="Flush"/>, and durable in the file itself; returns up to where. On a full disk that is what could be written.</summary>
+    /// <summary>
+    /// Like <see cref="Flush"/>, but also makes the rows durable in the database file. Returns the durable index, which on a full
+    /// disk covers only what could be written.
+    /// </summary>
     public LogIndex Checkpoint()
     {
         _pending.TryFlush();
         return _writer.Checkpoint();
     }
 
-    /// <summary>The digest of all that was applied before, or of more.</summary>
+    /// <summary>Returns a digest that covers at least all entries applied before the call.</summary>
     public StateDigest Digest()
     {
         Flush();
@@ -125,7 +128,7 @@ internal sealed class LiveDatabase : IDisposable
         return _writer.RecomputeDigest();
     }
 
-    /// <summary>Closes it without what is not on the disk yet.</summary>
+    /// <summary>Closes the database and discards the rows that are not on disk yet.</summary>
     public void Abandon()
     {
         _pending.Abandon();

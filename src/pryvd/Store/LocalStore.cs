@@ -5,12 +5,12 @@ using SQLitePCL;
 namespace Pryvd.Store;
 
 /// <summary>
-/// <c>local.db</c>: what belongs to this node alone and never to a snapshot. Small and rarely written, so every write is
-/// flushed before it returns.
+/// <c>local.db</c>: node-local data that is never part of a snapshot. It is small and rarely written, so every write is flushed
+/// before it returns.
 /// </summary>
 public sealed class LocalStore : IDisposable
 {
-    /// <summary>Enough for what the agent remembers of a thousand instances with dozens of files each.</summary>
+    /// <summary>Enough for the agent's records of a thousand instances with dozens of files each.</summary>
     public const int MaxValueBytes = 8 << 20;
 
     private const int ApplicationId = 0x7072796c;
@@ -34,7 +34,7 @@ public sealed class LocalStore : IDisposable
         var isNew = !File.Exists(path);
         if (isNew)
         {
-            // SQLite gives the files that it makes beside this one the same mode.
+            // SQLite gives its auxiliary files the same mode as this file.
             new FileStream(path, new FileStreamOptions
             {
                 Mode = FileMode.CreateNew,
@@ -65,7 +65,7 @@ public sealed class LocalStore : IDisposable
         }
     }
 
-    /// <summary>The value, or null when there is none.</summary>
+    /// <summary>Returns the value, or null if the key does not exist.</summary>
     public byte[]? Get(string key) => Guarded(() =>
     {
         if (!_get.Bind(1, key).Step())
@@ -78,12 +78,12 @@ public sealed class LocalStore : IDisposable
         return value;
     });
 
-    /// <summary>Sets a value; it is on the disk when this returns.</summary>
+    /// <summary>Sets a value. It is durable when this method returns.</summary>
     public void Put(string key, ReadOnlyMemory<byte> value)
     {
         if (value.Length > MaxValueBytes)
         {
-            throw new ArgumentException($"{key} would have {value.Length} bytes, at most {MaxValueBytes} are kept here", nameof(value));
+            throw new ArgumentException($"{key} would have {value.Length} bytes, but the limit is {MaxValueBytes}", nameof(value));
         }
 
         Guarded(() =>
@@ -107,7 +107,7 @@ public sealed class LocalStore : IDisposable
         }
     }
 
-    /// <summary>With a write-ahead log a write waits for the disk once, and four times without it.</summary>
+    /// <summary>Uses WAL mode, in which a write needs one disk flush instead of four.</summary>
     private static void Prepare(Database database)
     {
         database.Execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA busy_timeout = 5000; PRAGMA cell_size_check = ON");
@@ -120,7 +120,7 @@ public sealed class LocalStore : IDisposable
     }
 
     private static StoreException Failed(string path, SqliteException failure) => new(
-        $"{path}: reading or writing failed ({failure.Message}). {(Database.IsFull(failure) ? "Nothing is lost: free some space on that disk, and the node goes on by itself." : "What this node obeyed last may be lost; mend the disk and start again.")}", failure);
+        $"{path}: reading or writing failed ({failure.Message}). {(Database.IsFull(failure) ? "Nothing is lost: free some space on that disk, and the node continues automatically." : "The latest assignments that this node carried out may not be recorded. Repair the disk and start pryvd again.")}", failure);
 
     private T Guarded<T>(Func<T> action)
     {
@@ -130,7 +130,10 @@ public sealed class LocalStore : IDisposable
         }
     }
 
-    /// <summary>SQLite makes files beside this one, and a disk may have room but no more files. Each piece of the reserve that is given up leaves room for one.</summary>
+    /// <summary>
+    /// Runs an action and retries it if SQLite cannot create an auxiliary file. A disk may have free space but no free inodes,
+    /// and each released chunk of the reserve frees one.
+    /// </summary>
     private static T Guarded<T>(string path, Func<T> action)
     {
         while (true)
@@ -145,7 +148,7 @@ public sealed class LocalStore : IDisposable
             }
             catch (SqliteException)
             {
-                // There is room for one more file now.
+                // One more file can be created now, so retry.
             }
         }
     }

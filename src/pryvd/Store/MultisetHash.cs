@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Pryvd.Store;
 
 /// <summary>
-/// A sum of hashes modulo 2^128: equal for equal sets of rows, whatever the order in which they came and went. It
-/// finds differences between honest nodes; it is not meant against someone who can choose rows at will.
+/// A sum of hashes modulo 2^128. Equal sets of rows have equal sums, regardless of the order of inserts and deletes. It detects
+/// accidental differences between nodes, but is not secure against an attacker who can choose rows.
 /// </summary>
 internal readonly record struct MultisetHash(UInt128 Sum)
 {

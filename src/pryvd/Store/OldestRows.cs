@@ -1,34 +1,40 @@
 namespace Pryvd.Store;
 
 /// <summary>
-/// The oldest rows of a table, read ahead in pages, so that looking at them before each command costs nothing. What is added
-/// to the table is taken in where it belongs among those known, so that every node sees the same oldest rows whatever it
-/// read ahead.
+/// Caches the oldest rows of a table, read ahead in pages, so that checking them before each command is cheap. New rows are
+/// inserted in sort order, so every node sees the same oldest rows regardless of how far it has read ahead.
 /// </summary>
-/// <param name="mostKnown">How many are held in memory; more are read again when they are the oldest. Commands wait meanwhile.</param>
-/// <param name="comeInOrder">
-/// Whether each new row stands behind all others. Then the newest are known as well, with a gap before them that is closed by reading, and after
-/// that nothing is read any more.
-/// </param>
-/// <param name="page">Rows after one (the default value stands before all), in their order, <see cref="PageSize"/> at most.</param>
+/// <param name="mostKnown">Maximum number of rows in memory. Further rows are read from disk when they become the oldest, which
+/// blocks commands.</param>
+/// <param name="comeInOrder">Whether each new row sorts after all others. The newest rows are then cached too, and once reading
+/// has closed the gap before them, no more reads are needed.</param>
+/// <param name="page">Returns up to <see cref="PageSize"/> rows, in order, after the given one. The default value sorts before
+/// all rows.</param>
 internal sealed class OldestRows<T>(int mostKnown, bool comeInOrder, Func<T, List<T>> page) where T : struct, IComparable<T>
 {
-    /// <summary>Commands wait while one is read, on all nodes at the same time: four thousand events took 10 ms.</summary>
+    /// <summary>
+    /// Kept small because reading a page blocks commands on all nodes at the same time. Reading 4,000 events took 10 ms.
+    /// </summary>
     public const int PageSize = 1_024;
 
     private readonly List<T> _known = [];
 
-    /// <summary>Where the oldest stands; those before it are deleted.</summary>
+    /// <summary>Index of the oldest row. The entries before it have been deleted.</summary>
     private int _first;
 
-    /// <summary>From here on stand the newest; between them and those before are rows that only the disk knows, unless all are known.</summary>
+    /// <summary>
+    /// Index at which the newest rows start. Unless the cache is complete, the rows between them and the earlier entries are only
+    /// on disk.
+    /// </summary>
     private int _gap;
     private T _lastBeforeGap;
     private bool _isWhole;
 
     private int Count => _known.Count - _first;
 
-    /// <summary>The row that has so many older ones; null when there are no more. Rows are only read as far as they are asked for.</summary>
+    /// <summary>
+    /// Returns the row at a zero-based position, oldest first, or null if there are not that many. Pages are read on demand.
+    /// </summary>
     public T? At(int number)
     {
         while (_first + number >= _gap && !_isWhole)
@@ -58,7 +64,7 @@ internal sealed class OldestRows<T>(int mostKnown, bool comeInOrder, Func<T, Lis
         }
     }
 
-    /// <summary>To be told of every row that is deleted: that is always the oldest.</summary>
+    /// <summary>Must be called for every deleted row. Only the oldest row is ever deleted.</summary>
     public void DeletedOldest()
     {
         _first++;

@@ -4,19 +4,21 @@ using Pryvd.Model;
 namespace Pryvd.Store;
 
 /// <summary>
-/// The oldest id among the requests that may still wait for the disk. They are known in two lots only, and a lot counts until the disk has all
-/// of it: so one that is there already may count for a while longer, and none is missed.
+/// Tracks the oldest id among the requests that may not be on disk yet. Requests are grouped into two batches, and a batch counts
+/// until all of it is written. A written request may therefore count a little longer, but no pending one is missed.
 /// </summary>
 internal sealed class OldestWaiting
 {
     private Lot _earlier;
     private Lot _later;
 
-    /// <param name="at">The index of its entry; it only grows.</param>
+    /// <summary>Records a request.</summary>
+    /// <param name="at">The index of the request's log entry. Must not decrease between calls.</param>
     public void Added(RequestId request, LogIndex at) =>
         _later = new Lot(_later.Oldest is { } oldest && oldest.CompareTo(request) <= 0 ? oldest : request, at);
 
-    /// <param name="written">What the disk has.</param>
+    /// <summary>Returns the oldest id that may still be pending, or null.</summary>
+    /// <param name="written">The index up to which rows are on disk.</param>
     public RequestId? After(LogIndex written)
     {
         for (var lots = 0; lots < 2 && _earlier.UpTo <= written; lots++)

@@ -6,13 +6,13 @@ using SQLitePCL;
 namespace Pryvd.Store;
 
 /// <summary>
-/// Sends SQLite's pages to the disk while they are written, a little at a time. The kernel would keep them until the next flush and write tens of
-/// megabytes at once, and the log's flushes, which every writer waits for, would stand in the disk's queue behind them. On a full disk they get space of
-/// the <see cref="Reserve"/>.
+/// Flushes SQLite's pages to disk in small steps as they are written. Otherwise the kernel would write tens of megabytes at the
+/// next flush, and the Raft log's flushes, which every writer waits for, would queue behind them. On a full disk, writes get
+/// space from the <see cref="Reserve"/>.
 /// </summary>
 internal static unsafe class PacedWrites
 {
-    /// <summary>How much of one thread's writing the disk has to do at a time: about a millisecond of it.</summary>
+    /// <summary>Bytes that one thread writes between syncs: about a millisecond of disk time.</summary>
     private const long StepBytes = 256 << 10;
 
     private const int WaitBefore = 1;
@@ -25,7 +25,7 @@ internal static unsafe class PacedWrites
 
     private static long _steps;
 
-    /// <summary>Of what this thread writes.</summary>
+    /// <summary>The urgency of the current thread's writes.</summary>
     [ThreadStatic]
     private static Reserve.Urgency _urgency;
 
@@ -41,10 +41,12 @@ internal static unsafe class PacedWrites
     [ThreadStatic]
     private static long _bytes;
 
-    /// <summary>How many there have been.</summary>
+    /// <summary>Number of syncs so far.</summary>
     public static long Steps => Volatile.Read(ref _steps);
 
-    /// <summary>Does something whose writes on this thread can wait, or are to fail when the disk is full.</summary>
+    /// <summary>
+    /// Runs an action with the given urgency for this thread's writes, so that they can wait or fail on a full disk.
+    /// </summary>
     public static T With<T>(Reserve.Urgency urgency, Func<T> action)
     {
         var before = _urgency;
@@ -59,7 +61,7 @@ internal static unsafe class PacedWrites
         }
     }
 
-    /// <summary>For all connections from now on. Where SQLite writes by other means, its writing stays as it is.</summary>
+    /// <summary>Hooks the writes of all connections. Has no effect if SQLite does not write with pwrite.</summary>
     public static void Install()
     {
         if (!OperatingSystem.IsLinux())
@@ -85,7 +87,10 @@ internal static unsafe class PacedWrites
         }
     }
 
-    /// <summary>As pwrite; what an earlier page's way to the disk failed with is this call's failure, for the next flush may not tell it again.</summary>
+    /// <summary>
+    /// Replacement for pwrite. A failure to sync an earlier page is reported as a failure of this call, because the next flush
+    /// may not report it again.
+    /// </summary>
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static nint Write(int file, byte* bytes, nint count, long offset)
     {
@@ -94,7 +99,7 @@ internal static unsafe class PacedWrites
         {
             if (!TryMakeRoom(file, offset))
             {
-                // SQLite knows no quota: it would take that for a disk that fails.
+                // Report an exceeded quota as a full disk. SQLite would otherwise treat it as a disk failure.
                 Marshal.SetLastSystemError(Reserve.FullDisk);
                 return written;
             }
@@ -107,12 +112,13 @@ internal static unsafe class PacedWrites
             return written;
         }
 
-        // Never as a full disk, after which SQLite's caller goes on: what is lost here was written before, and counts as written.
+        // Report an I/O error, never a full disk. Callers continue after a full disk, but the lost pages were already reported as
+        // written.
         Marshal.SetLastSystemError(InputOutput);
         return -1;
     }
 
-    /// <summary>The file gets all that the reserve gives up, before others on the disk can take it.</summary>
+    /// <summary>Releases space from the reserve and preallocates it to the file, before other processes can take it.</summary>
     private static bool TryMakeRoom(int file, long offset)
     {
         try
@@ -153,11 +159,11 @@ internal static unsafe class PacedWrites
     [DllImport("libc", EntryPoint = "sync_file_range")]
     private static extern int SyncRange(int file, long from, long length, int flags);
 
-    /// <summary>SQLite's sqlite3_vfs (sqlite3.h) on a 64-bit system, as far as it is used here.</summary>
+    /// <summary>The fields of SQLite's sqlite3_vfs (sqlite3.h) that are used here, with 64-bit offsets.</summary>
     [StructLayout(LayoutKind.Explicit)]
     private struct FileSystem
     {
-        /// <summary>The first version that lets its calls of the system be replaced.</summary>
+        /// <summary>The first VFS version that allows replacing system calls.</summary>
         public const int Replaceable = 3;
 
         [FieldOffset(0)]

@@ -2,18 +2,20 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Store;
 
-/// <summary>The rows of some applied entries, on their way to the disk in one transaction. The newest change of a key counts.</summary>
+/// <summary>
+/// The row changes of several applied entries, to be written in one transaction. The newest change of a key wins.
+/// </summary>
 internal sealed class PendingRows
 {
-    /// <summary>What the two arrays of a row take beside their content.</summary>
+    /// <summary>Memory overhead of a row's two arrays, in bytes.</summary>
     private const int RowOverhead = 48;
 
     private readonly Dictionary<byte[], RowChange>[] _tables = [.. Tables.All.Select(_ => new Dictionary<byte[], RowChange>(KeyOrder.Instance))];
 
-    /// <summary>How far the state is with these rows; null while there are none.</summary>
+    /// <summary>The progress of the state including these rows; null until an entry is added.</summary>
     public StoreProgress? StoreProgress { get; private set; }
 
-    /// <summary>What they take of memory, in bytes, those included that newer ones replaced.</summary>
+    /// <summary>Memory used by the rows, in bytes, including rows that newer ones replaced.</summary>
     public long Bytes { get; private set; }
 
     public void Add(RowChanges? changes, StoreProgress progress)
@@ -29,7 +31,10 @@ internal sealed class PendingRows
     /// <summary>The rows of a table, by key.</summary>
     public IReadOnlyDictionary<byte[], RowChange> Of(Table table) => _tables[table.Number];
 
-    /// <summary>Whether the disk has a row of the key is what the first change says. A new row that is deleted before it was written never was.</summary>
+    /// <summary>
+    /// The first change of a key determines whether the row exists on disk. A new row that is deleted before it is written is
+    /// dropped.
+    /// </summary>
     private void Add(RowChange change)
     {
         var rows = _tables[change.Table.Number];

@@ -2,10 +2,10 @@ using System.Collections.Concurrent;
 
 namespace Pryvd.Store;
 
-/// <summary>A bounded number of connections for reading beside the writer.</summary>
+/// <summary>A bounded pool of read connections that work alongside the writer.</summary>
 internal sealed class ReadPool(string firstPath) : IDisposable
 {
-    /// <summary>What every connection that only reads is set to.</summary>
+    /// <summary>The settings of every read-only connection.</summary>
     public const string Settings = "PRAGMA query_only = ON; PRAGMA busy_timeout = 5000; PRAGMA cell_size_check = ON; PRAGMA wal_autocheckpoint = 0";
 
     private const int Size = 8;
@@ -18,14 +18,14 @@ internal sealed class ReadPool(string firstPath) : IDisposable
     private volatile bool _closed;
 
     /// <summary>
-    /// Runs a read on a connection that nobody else uses meanwhile. Where another file took the place of the one that was read, the
-    /// read is of no worth, and runs again: the old one may have been deleted under it, journal and all.
+    /// Runs a read with exclusive use of a connection. The read is repeated if the database file was replaced meanwhile, because
+    /// the old file and its journal may have been deleted during the read.
     /// </summary>
     public T Use<T>(Func<Database, T> read)
     {
         if (!_places.Wait(Patience))
         {
-            throw new TimeoutException($"all {Size} connections to {_path} were busy for {Patience.TotalSeconds:0} s; ask again later");
+            throw new TimeoutException($"all {Size} connections to {_path} were busy for {Patience.TotalSeconds:0} s; try again later");
         }
 
         try
@@ -45,7 +45,7 @@ internal sealed class ReadPool(string firstPath) : IDisposable
         }
     }
 
-    /// <summary>From now on another file is read; connections to the old one are closed as they come back.</summary>
+    /// <summary>Switches to another file. Connections to the old file are closed as they are returned.</summary>
     public void Switch(string newPath)
     {
         _path = newPath;
@@ -58,7 +58,7 @@ internal sealed class ReadPool(string firstPath) : IDisposable
         Drain();
     }
 
-    /// <summary>False when it failed because another file is read now.</summary>
+    /// <summary>Returns false if the read failed because the file was replaced.</summary>
     private bool TryUse<T>(string path, Func<Database, T> read, out T found)
     {
         Database? database = null;

@@ -7,12 +7,12 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Store;
 
 /// <summary>
-/// The state of one applied index. What is in memory is read as it is, the newest events among it; older events and history
-/// are read from disk and cut off at that index, so that one view never shows two times.
+/// A consistent view of the state at one applied index. In-memory data, including the newest events, is read directly. Older
+/// events and history are read from disk and filtered to that index.
 /// </summary>
 public sealed class ReadView
 {
-    /// <summary>The most that one call returns.</summary>
+    /// <summary>Maximum number of items that one call returns.</summary>
     public const int MaxPage = 10_000;
 
     private const string Version = "SELECT key, value FROM var_history WHERE key = ?1";
@@ -31,22 +31,25 @@ public sealed class ReadView
     /// <summary>Cluster, nodes, variables, tokens and settings, held in memory.</summary>
     public ClusterState State => _published.State;
 
-    /// <summary>The position after every event of this state; a watch that begins here misses nothing and repeats nothing.</summary>
+    /// <summary>
+    /// The position after all events of this state. A watch that starts here neither misses nor repeats an event.
+    /// </summary>
     public EventPosition Now => EventPosition.EndOf(State.Cluster?.Epoch ?? Epoch.First, Position.Index);
 
-    /// <summary>Whether events after the position were forgotten already: whoever goes on from there has a gap.</summary>
+    /// <summary>Whether events after the position have already been pruned, so that resuming from it would leave a gap.</summary>
     public bool HasGapAfter(EventPosition position) => position < State.EventsPrunedTo;
 
     /// <summary>
-    /// As <see cref="HasGapAfter"/>, and as the disk says, which may have forgotten more since. To be asked after the events
-    /// were read.
+    /// Like <see cref="HasGapAfter"/>, but also checks the disk, where more events may have been pruned since. Call this after
+    /// reading the events.
     /// </summary>
     public bool HasLostAfter(EventPosition position) => HasGapAfter(position) || position < _store.ReadRows(AppliedRow.Read).StoreProgress.EventsPrunedTo;
 
     public bool IsRevoked(string serial) => State.Revoked.ContainsKey(serial.ToLowerInvariant());
 
+    /// <summary>Returns a page of variables.</summary>
     /// <param name="scope">Null for all scopes.</param>
-    /// <param name="after">The token of the page before, or empty.</param>
+    /// <param name="after">The token from the previous page, or empty.</param>
     public VarPage Vars(VarScope? scope, string prefix, string after, int limit)
     {
         var bound = Math.Clamp(limit, 1, MaxPage);
@@ -56,12 +59,15 @@ public sealed class ReadView
         return page.Count > bound ? new VarPage(page[..bound], page[bound - 1].Name.ToString()) : new VarPage(page, "");
     }
 
-    /// <summary>Whether a variable is a secret, or was when it was deleted. It stays one then, whoever sets it.</summary>
+    /// <summary>
+    /// Whether a variable is a secret, or was one when it was deleted. Such a variable stays secret when it is set again.
+    /// </summary>
     public bool IsSecret(VarName name) => State.Vars.FindAny(name) is { } now && (now.IsSecret || (now.Deleted && WasSecret(now)));
 
-    /// <summary>The versions that are kept, the newest first. Those before a secret one are concealed.</summary>
-    /// <param name="name">Of the variable.</param>
-    /// <param name="isWhole">Nothing is concealed. It is for no eyes then.</param>
+    /// <summary>
+    /// Returns the retained versions of a variable, newest first. Versions older than a secret version are masked.
+    /// </summary>
+    /// <param name="isWhole">Disables the masking. The result must then not be shown to users.</param>
     public IReadOnlyList<ExtraVar> VarHistory(VarName name, bool isWhole = false)
     {
         if (State.Vars.FindAny(name) is not { } newest)
@@ -78,7 +84,7 @@ public sealed class ReadView
             var isSecret = false;
             for (var version = newest.Version; version >= newest.OldestVersion; version--)
             {
-                // A variable that was forgotten meanwhile may have come back, with versions from 1 on.
+                // The variable may have been pruned and created again since this view, with versions starting at 1.
                 if (Find(history, VarRow.HistoryKey(name, version, room).ToString()) is { } item && item.Index <= Position.Index)
                 {
                     found.Add(isSecret && !isWhole ? item.Concealed : item);
@@ -90,18 +96,20 @@ public sealed class ReadView
         });
     }
 
-    /// <summary>The transitions that are kept, the newest first.</summary>
+    /// <summary>Returns the retained transitions of a node, newest first.</summary>
     public IReadOnlyList<NodeTransition> NodeHistory(NodeId node) =>
         NodeHistoryOnDisk(node).Where(item => item.Index <= Position.Index).ToList();
 
-    /// <summary>What a component on a node sees. The group is the node's, or the one remembered for its name.</summary>
+    /// <summary>
+    /// Resolves the variables that a component sees on a node. The group is the node's own, or the one recorded for its name.
+    /// </summary>
     public IReadOnlyList<ResolvedVar> Resolve(string node, string component)
     {
         var group = State.Nodes.FindLiving(node)?.Group ?? State.Commissioned.GetValueOrDefault(node)?.Group ?? "";
         return VarResolution.Resolve(State.Vars, node, group, component, []);
     }
 
-    /// <summary>Events after a position, the oldest first.</summary>
+    /// <summary>Returns the events after a position, oldest first.</summary>
     /// <param name="subjectPrefix">Empty for all subjects.</param>
     public EventPage EventsAfter(EventPosition after, string subjectPrefix, int limit)
     {
@@ -123,7 +131,7 @@ public sealed class ReadView
         return new EventPage(found.ConvertAll(Concealed), found.Count == bound ? found[^1].Position : Max(after, Now));
     }
 
-    /// <summary>The newest events, in their order.</summary>
+    /// <summary>Returns the newest events, in chronological order.</summary>
     public EventPage NewestEvents(string subjectPrefix, int limit)
     {
         var bound = Math.Clamp(limit, 1, MaxPage);
@@ -145,12 +153,12 @@ public sealed class ReadView
         return new EventPage(found.ConvertAll(Concealed), Now);
     }
 
-    /// <summary>The oldest event that is kept; null when there is none.</summary>
+    /// <summary>Returns the position of the oldest retained event, or null if there is none.</summary>
     public EventPosition? OldestEvent() => EventsAfter(EventPosition.Zero, "", 1).Events.FirstOrDefault()?.Position;
 
     private static EventPosition Max(EventPosition left, EventPosition right) => left > right ? left : right;
 
-    /// <summary>An event of a variable that is a secret by now, or was when it was deleted, does not say what its value was before.</summary>
+    /// <summary>Masks the values in an event if its variable has since become a secret, or was one when it was deleted.</summary>
     private Event Concealed(Event item) =>
         item.About.Variable is { } name && State.Vars.FindAny(name) is { } now && now.Index >= item.Position.Index && IsSecret(name)
             ? item with { OldValue = Mask(item.OldValue), NewValue = Mask(item.NewValue) }
@@ -172,7 +180,7 @@ public sealed class ReadView
     private bool IsKept(Event item, string subjectPrefix) =>
         item.Position > State.EventsPrunedTo && item.About.StartsWith(subjectPrefix);
 
-    /// <summary>Those events of this state that stand before the ones in memory.</summary>
+    /// <summary>Reads the events of this state that precede those in memory.</summary>
     private List<Event> EventsOnDisk(string order, EventPosition after, string subjectPrefix, int limit) => _store.ReadRows(database =>
     {
         using var rows = database.PrepareOnce(string.Create(
@@ -192,7 +200,7 @@ public sealed class ReadView
         _store.Flush();
         return _store.ReadRows(database =>
         {
-            // The node's id, a colon and a number; a semicolon is what follows the colon in ASCII.
+            // Keys are the node id, a colon and a number. The semicolon follows the colon in ASCII, so it bounds the range.
             using var rows = database.PrepareOnce("SELECT key, value FROM node_history WHERE key > ?1 AND key < ?2 ORDER BY key DESC");
             return ReadAll(rows.Bind(1, node.Value + ":").Bind(2, node.Value + ";"), NodeHistoryRow.Read);
         });
@@ -210,10 +218,11 @@ public sealed class ReadView
     }
 }
 
-/// <summary>Some variables in the order of their names.</summary>
-/// <param name="NextToken">Asks for those after these; empty when there are none.</param>
+/// <summary>A page of variables, sorted by name.</summary>
+/// <param name="NextToken">The token for the next page; empty on the last page.</param>
 public sealed record VarPage(IReadOnlyList<ExtraVar> Vars, string NextToken);
 
-/// <summary>Some events in their order.</summary>
-/// <param name="Next">Where to go on: nothing that was asked for lies between the last event here and this position.</param>
+/// <summary>A page of events, in chronological order.</summary>
+/// <param name="Next">The position to resume from. No matching event lies between the page's last event and this
+/// position.</param>
 public sealed record EventPage(IReadOnlyList<Event> Events, EventPosition Next);

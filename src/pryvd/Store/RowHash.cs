@@ -4,10 +4,12 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Store;
 
-/// <summary>XXH128 of a row: of its value, begun from its table and key. All that differs between two rows, where it stands included, makes another hash.</summary>
+/// <summary>
+/// The XXH128 hash of a row's value, seeded with its table and key, so that a difference in any of the three changes the hash.
+/// </summary>
 internal static class RowHash
 {
-    /// <summary>By name, so that tables to come change nothing for those that are.</summary>
+    /// <summary>Derived from the table names, so that adding tables does not change existing hashes.</summary>
     private static readonly long[] Seeds = [.. Tables.All.Select(table => (long)XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(table.Name)))];
 
     public static UInt128 Of(Table table, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>

@@ -4,19 +4,28 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Store;
 
-/// <summary>The tables of state.db. All replicated ones have the same form, so that writing, digest and snapshot are one way for all.</summary>
+/// <summary>
+/// The tables of state.db. All replicated tables have the same columns, so that one implementation handles writing, digests and
+/// snapshots.
+/// </summary>
 internal static class Schema
 {
-    /// <summary>"pryv", so that <c>file</c> and other tools know it.</summary>
+    /// <summary>"pryv" in ASCII, so that <c>file</c> and other tools can identify the database.</summary>
     public const int ApplicationId = 0x70727976;
 
     public const int Version = 2;
 
-    /// <summary>Of a row of table events; an event of a variable has it in the name of its version (<see cref="EventRow"/>).</summary>
+    /// <summary>
+    /// SQL expression for the subject of a row in table events. For a variable event it is derived from the key of the variable's
+    /// version (<see cref="EventRow"/>).
+    /// </summary>
     public const string EventSubject =
         "coalesce(json_extract(value, '$.subject'), 'var/' || replace(substr(json_extract(value, '$.history'), instr(json_extract(value, '$.history'), ':') + 1), ':', '/'))";
 
-    /// <summary>Views for people with <c>sqlite3 state.db</c>; the daemon does not use them. Secrets are sealed in the tables, masked here.</summary>
+    /// <summary>
+    /// Views for operators who run <c>sqlite3 state.db</c>; the daemon does not use them. Secrets are encrypted in the tables and
+    /// masked in the views.
+    /// </summary>
     private const string Views = $$"""
         CREATE VIEW var_list AS SELECT substr(key, 1, instr(key, ':') - 1) AS scope, substr(key, instr(key, ':') + 1) AS key,
           json_extract(value, '$.version') AS version,
@@ -51,8 +60,8 @@ internal static class Schema
         """;
 
     /// <summary>
-    /// Rows lie on the disk in the order of their keys, but for histories: of those, rows of one time would each lie on another page, so
-    /// they lie in the order in which they came, and an index over the keys finds them.
+    /// Rows are stored in key order, except in the history tables. There, rows written together would land on different pages, so
+    /// they are stored in insertion order with an index on the key.
     /// </summary>
     private static string OrderOf(Table table) => table == Tables.VarHistory || table == Tables.NodeHistory ? "" : "WITHOUT ROWID";
 
@@ -64,7 +73,9 @@ internal static class Schema
         AppliedRow.Create(database);
     }
 
-    /// <summary>A database of an earlier release has fewer tables. Nodes of that release go on with one that has more.</summary>
+    /// <summary>
+    /// Creates the tables that a database from an earlier release lacks. Nodes of that release still work with the extra tables.
+    /// </summary>
     public static void AddTables(Database database)
     {
         foreach (var table in Tables.All)
@@ -73,17 +84,17 @@ internal static class Schema
         }
     }
 
-    /// <summary>Those that the database has; a snapshot of an earlier release has fewer.</summary>
+    /// <summary>Returns the tables that exist in the database. A snapshot from an earlier release has fewer.</summary>
     public static IEnumerable<Table> TablesIn(Database database) =>
         Tables.All.Where(table => database.ReadNumber($"SELECT count(*) FROM sqlite_master WHERE type = 'table' AND name = '{table.Name}'") > 0);
 
-    /// <summary>Refuses a file that is not ours, or that a newer version wrote.</summary>
+    /// <summary>Rejects a file that is not a pryvd state database, or that a newer version wrote.</summary>
     public static void Check(Database database)
     {
         var application = database.ReadNumber("PRAGMA application_id");
         if (application != ApplicationId)
         {
-            throw new StoreException($"{database.Path} is not a state database of pryvd (its application id is {application}); put the right file there, or have the state anew: {StateAnew.HowTo(Path.GetDirectoryName(database.Path)!)}");
+            throw new StoreException($"{database.Path} is not a state database of pryvd (its application id is {application}); put the right file there, or fetch the state again: {StateAnew.HowTo(Path.GetDirectoryName(database.Path)!)}");
         }
 
         var version = database.ReadNumber("PRAGMA user_version");
@@ -94,13 +105,13 @@ internal static class Schema
 
         if (version < Version)
         {
-            throw new StoreException($"{database.Path} was written by a build from before the first release: its schema is {version}, this build knows {Version}. Nothing was changed; install the build that wrote it, or have the state anew: {StateAnew.HowTo(Path.GetDirectoryName(database.Path)!)}");
+            throw new StoreException($"{database.Path} was written by a build from before the first release: its schema is {version}, this build knows {Version}. Nothing was changed; install the build that wrote it, or fetch the state again: {StateAnew.HowTo(Path.GetDirectoryName(database.Path)!)}");
         }
 
         CheckClusterVersion(database);
     }
 
-    /// <summary>Before any row is read as this build knows it: what a newer one wrote would look like damage.</summary>
+    /// <summary>Must run before any rows are parsed, because rows written by a newer version would look corrupt.</summary>
     private static void CheckClusterVersion(Database database)
     {
         var used = database.ReadNumber("SELECT json_extract(value, '$.cluster_version') FROM cluster");
@@ -110,7 +121,9 @@ internal static class Schema
         }
     }
 
-    /// <summary>Names the version of a node that wrote such data. Every release keeps these fields of a node.</summary>
+    /// <summary>
+    /// Creates the error, naming the release of the newest node. Every release keeps these node fields readable.
+    /// </summary>
     private static StoreException Newer(Database database, string what)
     {
         var program = database.ReadText("SELECT json_extract(value, '$.version') FROM nodes ORDER BY json_extract(value, '$.command_version') DESC LIMIT 1");

@@ -6,14 +6,15 @@ using SQLitePCL;
 
 namespace Pryvd.Store;
 
-/// <summary>Snapshot files: a consistent copy of state.db that nobody writes any more.</summary>
+/// <summary>Creates and checks snapshot files, which are consistent, immutable copies of state.db.</summary>
 internal static class Snapshot
 {
     private const string Advice = "Take another snapshot";
 
     /// <summary>
-    /// Copies the database as of now into a new file, durable when this returns. It is one read transaction on a connection of
-    /// its own, so the writer goes on. (The backup call of SQLite begins anew with each write and would never end.)
+    /// Copies the current database to a new file, which is durable when this method returns. The copy is one read transaction on
+    /// its own connection, so writes continue. SQLite's backup API is not used because it restarts at each write and might never
+    /// finish.
     /// </summary>
     public static SnapshotInfo Save(string database, string path, CancellationToken ct)
     {
@@ -27,11 +28,11 @@ internal static class Snapshot
         }
         catch (SqliteException failure) when (failure.SqliteErrorCode == raw.SQLITE_INTERRUPT && ct.IsCancellationRequested)
         {
-            throw new OperationCanceledException("the snapshot was called off", failure, ct);
+            throw new OperationCanceledException("the snapshot was cancelled", failure, ct);
         }
         catch (Exception failure) when (IsOfTarget(failure))
         {
-            throw new SnapshotException($"{path}: the snapshot could not be written ({failure.Message}); free space or choose another place", failure);
+            throw new SnapshotException($"{path}: the snapshot could not be written ({failure.Message}); free some space or choose another location", failure);
         }
         finally
         {
@@ -41,10 +42,10 @@ internal static class Snapshot
         return Inspect(path);
     }
 
-    /// <summary>What the file says of itself, without a look at all of it.</summary>
+    /// <summary>Reads a snapshot's metadata without checking its content.</summary>
     public static SnapshotInfo Inspect(string path) => Open(path, database => Read(database, path));
 
-    /// <summary>As <see cref="Inspect"/>, after every page and every row was checked.</summary>
+    /// <summary>Like <see cref="Inspect"/>, but also checks every page and row.</summary>
     public static SnapshotInfo Verify(string path) => Open(path, database =>
     {
         var info = Read(database, path);
@@ -57,10 +58,12 @@ internal static class Snapshot
         var digest = DigestCheck.Recompute(database).ToString();
         return digest == info.Digest
             ? info
-            : throw new SnapshotException($"{path} is damaged: its rows have digest {digest}, it was written with {info.Digest}. {Advice}.");
+            : throw new SnapshotException($"{path} is damaged: its rows have digest {digest}, but it was written with {info.Digest}. {Advice}.");
     });
 
-    /// <summary>Damage is that of the state itself, and its own story; whatever else fails here failed on the way to the new file.</summary>
+    /// <summary>
+    /// Whether the failure concerns writing the new file. Corruption errors concern the live state and are handled separately.
+    /// </summary>
     private static bool IsOfTarget(Exception failure) => failure is StoreException or IOException or UnauthorizedAccessException
         || (failure is SqliteException sqlite && sqlite.SqliteErrorCode is not (raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB));
 
@@ -90,7 +93,7 @@ internal static class Snapshot
         }
         catch (Exception damage) when (damage is SqliteException or RowDamageException)
         {
-            throw new SnapshotException($"{path} is no whole snapshot ({damage.Message}). {Advice}.", damage);
+            throw new SnapshotException($"{path} is not a valid snapshot ({damage.Message}). {Advice}.", damage);
         }
         catch (StoreException refusal)
         {
@@ -116,9 +119,9 @@ internal static class Snapshot
     }
 }
 
-/// <summary>What a snapshot file says of itself.</summary>
-/// <param name="ClusterId">Empty when the state holds no cluster yet.</param>
-/// <param name="Configuration">The encoded Raft configuration in force at the position.</param>
+/// <summary>The metadata of a snapshot file.</summary>
+/// <param name="ClusterId">Empty if the state has no cluster yet.</param>
+/// <param name="Configuration">The encoded Raft configuration in effect at the position.</param>
 public sealed record SnapshotInfo(
     LogPosition Position,
     string ClusterId,
@@ -130,7 +133,7 @@ public sealed record SnapshotInfo(
     ReadOnlyMemory<byte> Configuration,
     long Bytes);
 
-/// <summary>A snapshot could not be written, or is not what it should be; the store itself is as it was.</summary>
+/// <summary>A snapshot could not be written or is invalid. The store itself is unchanged.</summary>
 public sealed class SnapshotException : Exception
 {
     public SnapshotException(string message)

@@ -12,7 +12,7 @@ internal static class SqliteLibrary
 
     private static readonly Lazy<IntPtr> Library = new(Find);
 
-    /// <summary>The library itself, for calls that the provider does not make.</summary>
+    /// <summary>The native library handle, for calls that the provider does not offer.</summary>
     public static IntPtr Handle => Library.Value;
 
     public static void Load() => _ = Loaded.Value;
@@ -22,8 +22,8 @@ internal static class SqliteLibrary
         NativeLibrary.SetDllImportResolver(typeof(SQLite3Provider_e_sqlite3).Assembly, (_, _, _) => Handle);
         raw.SetProvider(new SQLite3Provider_e_sqlite3());
 
-        // A connection is used by one thread at a time here, and nobody asks how much memory SQLite uses: locks around each call
-        // and each allocation would be for nothing.
+        // Each connection is used by one thread at a time, and memory statistics are not needed, so SQLite's locks around each
+        // call and allocation are disabled.
         Configure(raw.sqlite3_config(raw.SQLITE_CONFIG_MULTITHREAD));
         Configure(raw.sqlite3_config(raw.SQLITE_CONFIG_MEMSTATUS, 0));
         PacedWrites.Install();
@@ -34,7 +34,7 @@ internal static class SqliteLibrary
     {
         if (code != raw.SQLITE_OK)
         {
-            throw new StoreException($"SQLite refuses its configuration (code {code}); something else in this process uses it already");
+            throw new StoreException($"SQLite rejected its configuration (code {code}); something else in this process is already using it");
         }
     }
 

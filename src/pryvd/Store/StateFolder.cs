@@ -7,8 +7,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Store;
 
 /// <summary>
-/// The files of the state: <c>state-INDEX.db</c>, and CURRENT with the name of the one that counts. Whatever else is there
-/// was left by a crash and is removed, but not what people have copied under other names.
+/// Manages the state files: <c>state-INDEX.db</c>, and CURRENT, which names the active one. Other state files are leftovers of a
+/// crash and are removed. Copies that users saved under other names are kept.
 /// </summary>
 internal sealed partial class StateFolder(string folder)
 {
@@ -19,7 +19,7 @@ internal sealed partial class StateFolder(string folder)
     public string PathFor(LogIndex index) =>
         Path.Combine(folder, string.Create(CultureInfo.InvariantCulture, $"state-{index.Value}.db"));
 
-    /// <summary>The live database, made when the folder holds none.</summary>
+    /// <summary>Returns the path of the live database, creating it if there is none.</summary>
     public string FindOrCreate()
     {
         Directory.CreateDirectory(folder);
@@ -28,7 +28,7 @@ internal sealed partial class StateFolder(string folder)
         return path;
     }
 
-    /// <summary>Moves a checked snapshot into the folder, durable, but not yet current.</summary>
+    /// <summary>Moves a verified snapshot into the folder durably, without making it current.</summary>
     public string TakeIn(string file, LogIndex index)
     {
         var path = PathFor(index);
@@ -39,7 +39,7 @@ internal sealed partial class StateFolder(string folder)
         return path;
     }
 
-    /// <summary>From here on the database counts, whatever happens.</summary>
+    /// <summary>Makes a database the current one. This is the commit point and survives a crash.</summary>
     public void MakeCurrent(string path) =>
         DurableFile.Write(Path.Combine(folder, CurrentName), Encoding.UTF8.GetBytes(Path.GetFileName(path) + "\n"), OwnerOnly);
 
@@ -55,7 +55,7 @@ internal sealed partial class StateFolder(string folder)
         }
     }
 
-    /// <summary>A database, also an unfinished one, and what SQLite has beside it.</summary>
+    /// <summary>Matches finished and unfinished databases and their SQLite auxiliary files.</summary>
     [GeneratedRegex(@"^state-(\d+\.db|new\.tmp)(-(wal|shm|journal))?$")]
     private static partial Regex Own();
 
@@ -71,16 +71,19 @@ internal sealed partial class StateFolder(string folder)
         var path = Path.Combine(folder, name);
         return name.Length > 0 && name == Path.GetFileName(name) && File.Exists(path)
             ? path
-            : throw new StoreException($"{pointer} names '{name}', which is not there. Put the file back, or have the state anew: {StateAnew.HowTo(folder)}");
+            : throw new StoreException($"{pointer} names '{name}', which does not exist. Put the file back, or fetch the state again: {StateAnew.HowTo(folder)}");
     }
 
-    /// <summary>A crash between the making of the first database and CURRENT leaves exactly one; it is complete, or it has another name.</summary>
+    /// <summary>
+    /// Recovers from a crash between creating the first database and writing CURRENT. That leaves exactly one database, which is
+    /// complete because unfinished ones have another name.
+    /// </summary>
     private string? Adopt()
     {
         var found = Directory.GetFiles(folder, Pattern);
         if (found.Length > 1)
         {
-            throw new StoreException($"{folder} holds {found.Length} state databases and no {CurrentName} that says which one counts. Write its name there, or have the state anew: {StateAnew.HowTo(folder)}");
+            throw new StoreException($"{folder} contains {found.Length} state databases, but no {CurrentName} file that names the active one. Write its name to that file, or fetch the state again: {StateAnew.HowTo(folder)}");
         }
 
         if (found.Length == 1)

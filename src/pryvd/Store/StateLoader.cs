@@ -4,7 +4,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Store;
 
-/// <summary>Reads from disk what is held in memory.</summary>
+/// <summary>Loads the in-memory state from disk.</summary>
 internal static class StateLoader
 {
     public static ClusterState Load(Database database, StoreProgress progress)
@@ -15,7 +15,7 @@ internal static class StateLoader
         return state with { Running = state.Running with { Assignments = LoadAssignments(database, state.Running) } };
     }
 
-    /// <summary>They are nearly all of a large state, so their rows are read as the bytes that they are.</summary>
+    /// <summary>Variables make up most of a large state, so their rows are parsed directly from UTF-8 bytes.</summary>
     private static VarTable LoadVars(Database database)
     {
         var reader = new VarRowReader();

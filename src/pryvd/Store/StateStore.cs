@@ -8,8 +8,8 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Store;
 
 /// <summary>
-/// The replicated state on this node's disk. One thread applies; any thread reads. See DESIGN.md. Every call throws
-/// <see cref="StoreException"/> once the disk has failed, and never answers again.
+/// The replicated state on this node's disk. One thread applies entries, and any thread may read. See DESIGN.md. After a disk
+/// failure, every call throws <see cref="StoreException"/>.
 /// </summary>
 public sealed class StateStore : IDisposable
 {
@@ -34,18 +34,21 @@ public sealed class StateStore : IDisposable
         _pool = new ReadPool(path);
     }
 
-    /// <summary>Ends when the store has failed; the process is to end then.</summary>
+    /// <summary>Completes when the store has failed. The process must then exit.</summary>
     public Task<StoreException> Failed => _failed.Task;
 
-    /// <summary>Index of the last entry whose effects are seen here.</summary>
+    /// <summary>Index of the last entry whose effects are visible on this node.</summary>
     public LogIndex Applied => Position.Index;
 
     public LogPosition Position => Healthy().StoreProgress.Position;
 
-    /// <summary>The data of the last configuration entry applied; before the first, what <see cref="BeginWith"/> said, or nothing.</summary>
+    /// <summary>
+    /// The data of the last applied configuration entry. Before the first one, the value passed to <see cref="BeginWith"/>, or
+    /// empty.
+    /// </summary>
     public ReadOnlyMemory<byte> Configuration => Healthy().StoreProgress.Configuration;
 
-    /// <summary>The digest of all that is applied here; what waits is written first.</summary>
+    /// <summary>The digest of all applied entries. Pending rows are written first.</summary>
     public StateDigest Digest
     {
         get
@@ -61,21 +64,23 @@ public sealed class StateStore : IDisposable
         return new StateStore(files, Trying(folder, "opening it", files.FindOrCreate), options ?? new StoreOptions());
     }
 
-    /// <summary>What a snapshot file says of itself; throws <see cref="SnapshotException"/> when it is none.</summary>
+    /// <summary>
+    /// Reads the metadata of a snapshot file. Throws <see cref="SnapshotException"/> if the file is not a snapshot.
+    /// </summary>
     public static SnapshotInfo InspectSnapshot(string path) => Snapshot.Inspect(path);
 
-    /// <summary>As <see cref="InspectSnapshot"/>, after every page and row was checked.</summary>
+    /// <summary>Like <see cref="InspectSnapshot"/>, but also checks every page and row.</summary>
     public static SnapshotInfo VerifySnapshot(string path) => Snapshot.Verify(path);
 
-    /// <summary>Where users live, as of now.</summary>
+    /// <summary>The current placement of users.</summary>
     public StoredUsers Users => new(this);
 
-    /// <summary>The state as of now, whole and unchanging; cheap.</summary>
+    /// <summary>Returns an immutable view of the current state. This is cheap.</summary>
     public ReadView Read() => new(this, Healthy());
 
     /// <summary>
-    /// Applies committed entries, the first of them next after <see cref="Applied"/>, which the log must hold durably: readers
-    /// see them when this returns, the disk has them a little later.
+    /// Applies committed entries, starting right after <see cref="Applied"/>. They must already be durable in the log. Readers
+    /// see them when this method returns, and they reach the disk shortly afterwards.
     /// </summary>
     public BatchResult ApplyBatch(IReadOnlyList<Entry> entries)
     {
@@ -89,8 +94,8 @@ public sealed class StateStore : IDisposable
     }
 
     /// <summary>
-    /// Says which configuration is in force while no configuration entry was applied: the one that the log began with. It is
-    /// in every snapshot, so whoever starts from one knows its peers. Without effect once there is one.
+    /// Sets the Raft configuration that the log started with, which applies until the first configuration entry. It is included
+    /// in snapshots, so that a node starting from one knows its peers. Does nothing if there already is a configuration.
     /// </summary>
     public void BeginWith(ReadOnlyMemory<byte> configuration)
     {
@@ -104,7 +109,9 @@ public sealed class StateStore : IDisposable
         }
     }
 
-    /// <summary>Waits until the index is applied here and returns how far it has come; fails when the store does.</summary>
+    /// <summary>
+    /// Waits until the index is applied on this node, and returns the applied index. Throws if the store fails.
+    /// </summary>
     public async Task<LogIndex> WaitAppliedAsync(LogIndex index, CancellationToken ct)
     {
         for (; ; )
@@ -120,14 +127,14 @@ public sealed class StateStore : IDisposable
     }
 
     /// <summary>
-    /// Ends when nodes, or what is to run on them, are not what they were, or the store has failed; to be taken before looking at the state.
-    /// Who has no interest in variables, users and events is not woken by each.
+    /// Completes when the nodes or the workloads change, or the store fails. Get this task before reading the state. Changes to
+    /// variables, users and events do not complete it.
     /// </summary>
     public Task RunningMoved => _running.Next;
 
     /// <summary>
-    /// Makes the database file durable and returns the index up to which it is: the log may be cut there. It is an older one
-    /// while a reader holds up the checkpoint.
+    /// Makes the database file durable and returns the index that it covers, up to which the log may be truncated. The index is
+    /// older if a reader blocks the checkpoint.
     /// </summary>
     public LogIndex Checkpoint()
     {
@@ -138,7 +145,9 @@ public sealed class StateStore : IDisposable
         }
     }
 
-    /// <summary>Writes a consistent copy of the state, as of now or a little later, to a file, durable, while writes go on.</summary>
+    /// <summary>
+    /// Durably writes a consistent copy of the current or a slightly newer state to a file, without blocking writes.
+    /// </summary>
     public SnapshotInfo SaveSnapshot(string path, CancellationToken ct)
     {
         Healthy();
@@ -153,8 +162,9 @@ public sealed class StateStore : IDisposable
     }
 
     /// <summary>
-    /// Takes a received snapshot for the state. The file is checked and then consumed. A crash at any point leaves the old
-    /// state or the new one. Throws <see cref="SnapshotException"/>, with nothing changed, when it is damaged or not newer.
+    /// Replaces the state with a received snapshot. The file is verified and then consumed. A crash at any point leaves either
+    /// the old or the new state. Throws <see cref="SnapshotException"/> and changes nothing if the snapshot is damaged or not
+    /// newer.
     /// </summary>
     public void InstallSnapshot(string path)
     {
@@ -165,7 +175,7 @@ public sealed class StateStore : IDisposable
                 var info = Snapshot.Verify(path);
                 if (info.Position.Index <= Applied)
                 {
-                    throw new SnapshotException($"{path} is of index {info.Position.Index}, but {Applied} is applied here already; it would take back what was acknowledged");
+                    throw new SnapshotException($"{path} is at index {info.Position.Index}, but this node has already applied {Applied}; installing it would roll back acknowledged writes");
                 }
 
                 _options.AfterStep?.Invoke(InstallStep.Verified);
@@ -184,8 +194,11 @@ public sealed class StateStore : IDisposable
         }
     }
 
-    /// <summary>Reads every row once, as of now, while writes go on: SQLite itself does not notice a value that changed on the disk.</summary>
-    /// <exception cref="StoreException">The rows are not those that were written.</exception>
+    /// <summary>
+    /// Verifies every row against the digest without blocking writes. SQLite itself does not detect a value that was corrupted on
+    /// disk.
+    /// </summary>
+    /// <exception cref="StoreException">The rows differ from those that were written.</exception>
     public void RequireUndamaged() => ReadRows(database => DigestCheck.Require(database, _live.Path));
 
     /// <inheritdoc cref="WriteBehind.EndWaiting"/>
@@ -198,7 +211,7 @@ public sealed class StateStore : IDisposable
             lock (_writing)
             {
                 var hasFailed = _fault is not null;
-                _fault ??= new StoreException("the store is closed; nothing can be asked of it any more");
+                _fault ??= new StoreException("the store is closed");
                 _pool.Dispose();
                 if (hasFailed)
                 {
@@ -215,22 +228,22 @@ public sealed class StateStore : IDisposable
         _running.Raise();
     }
 
-    /// <summary>Returns when all that was applied before can be read from the disk.</summary>
+    /// <summary>Waits until all previously applied entries can be read from disk.</summary>
     internal void Flush()
     {
         Healthy();
         Guarded("writing rows", () => _live.Flush());
     }
 
-    /// <summary>As <see cref="Flush"/>, but on a full disk what waits is left out.</summary>
+    /// <summary>Like <see cref="Flush"/>, but on a full disk returns without writing the pending rows.</summary>
     internal void FlushIfRoom()
     {
         Healthy();
         Guarded("writing rows", () => _live.TryFlush());
     }
 
-    /// <summary>One row as it is now, whether it waits or is on the disk; null when there is none.</summary>
-    /// <param name="read">Reads the disk.</param>
+    /// <summary>Returns the current value of a row, whether pending or on disk, or null if it does not exist.</summary>
+    /// <param name="read">Reads the row from disk.</param>
     internal string? FindRow(Table table, string key, Func<Database, string?> read)
     {
         Healthy();
@@ -249,7 +262,7 @@ public sealed class StateStore : IDisposable
         {
             if (entries[i].Index != applied + i + 1)
             {
-                throw new InvalidOperationException($"entry {entries[i].Index} cannot be applied after {applied + i}: committed entries come one after the other (invariant 1)");
+                throw new InvalidOperationException($"entry {entries[i].Index} cannot be applied after {applied + i}: committed entries must be contiguous (invariant 1)");
             }
         }
     }
@@ -273,7 +286,7 @@ public sealed class StateStore : IDisposable
         _folder.MakeCurrent(target);
         _options.AfterStep?.Invoke(InstallStep.Switched);
 
-        // Readers have the old one until the new one is open, and are to find in it all that they saw applied.
+        // Readers use the old database until the new one is open, and must find in it everything they have seen applied.
         _live.Flush(isPatient: true);
         _live.Abandon();
         _options.AfterStep?.Invoke(InstallStep.Closed);
@@ -304,7 +317,9 @@ public sealed class StateStore : IDisposable
         return true;
     });
 
-    /// <summary>Any failure of the state itself leaves it open what is on the disk, so it is the last thing that happens to this store.</summary>
+    /// <summary>
+    /// Runs an action and marks the store as permanently failed if it throws, because the content of the disk is then unknown.
+    /// </summary>
     private T Guarded<T>(string during, Func<T> action)
     {
         try
@@ -328,15 +343,15 @@ public sealed class StateStore : IDisposable
     }
 }
 
-/// <summary>What a batch came to; it is committed.</summary>
-/// <param name="Replies">One for each entry that was applied, in order; null for entries that are no commands.</param>
-/// <param name="Stopped">Set when an entry was met that this build does not understand: that one and all after it were not applied.</param>
-/// <param name="Faults">Of this program, each of which refused a command.</param>
+/// <summary>The result of applying a batch of committed entries.</summary>
+/// <param name="Replies">One reply per applied entry, in order; null for entries that are not commands.</param>
+/// <param name="Stopped">Set if this build does not understand an entry. That entry and all later ones were not applied.</param>
+/// <param name="Faults">Internal errors, each of which caused a command to be rejected.</param>
 public sealed record BatchResult(IReadOnlyList<CommandReply?> Replies, NewerCommand? Stopped, IReadOnlyList<Exception> Faults);
 
-/// <summary>The state as of one applied batch; swapped as a whole for those who read.</summary>
-/// <param name="Events">The newest events, so that those who follow need not look at the disk.</param>
+/// <summary>The state after one applied batch. It is swapped atomically for readers.</summary>
+/// <param name="Events">The newest events, so that watchers do not have to read the disk.</param>
 internal sealed record Published(ClusterState State, StoreProgress StoreProgress, EventTail Events);
 
-/// <summary>The digest of the replicated rows at an index; equal on all nodes there (invariant 4).</summary>
+/// <summary>The digest of the replicated rows at an index. It is the same on all nodes at that index (invariant 4).</summary>
 public sealed record StateDigest(LogIndex Index, string Hex);

@@ -5,7 +5,7 @@ using SQLitePCL;
 
 namespace Pryvd.Store;
 
-/// <summary>The database file's one writer: rows in whole transactions, and checkpoints. Any thread may call it.</summary>
+/// <summary>The only writer of the database file. Writes rows in transactions and runs checkpoints. Thread-safe.</summary>
 internal sealed class StateWriter : IDisposable
 {
     private readonly Lock _gate = new();
@@ -20,8 +20,7 @@ internal sealed class StateWriter : IDisposable
     private AppliedRow _applied;
     private long _checkpointAt;
 
-    /// <param name="writer">Owned from now on.</param>
-    /// <param name="checkpointer">Owned from now on.</param>
+    /// <summary>Creates the writer, which takes ownership of both connections.</summary>
     public StateWriter(Database writer, Database checkpointer, AppliedRow applied, StoreOptions options)
     {
         (_writer, _checkpointer, _applied, _options) = (writer, checkpointer, applied, options);
@@ -44,11 +43,11 @@ internal sealed class StateWriter : IDisposable
         }
     }
 
-    /// <summary>What is known to be in the database file itself, flushed.</summary>
+    /// <summary>The index up to which rows are known to be flushed to the database file itself.</summary>
     private LogIndex Checkpointed { get; set; }
 
-    /// <summary>Writes rows and how far they have come in one transaction; when this returns, it is committed.</summary>
-    /// <returns>False when the disk is full: nothing was written, and the same rows may be written later.</returns>
+    /// <summary>Writes the rows and their log position in one transaction, and commits it.</summary>
+    /// <returns>False if the disk is full. Nothing was written, and the same rows may be retried later.</returns>
     public bool TryWrite(PendingRows rows)
     {
         try
@@ -63,13 +62,14 @@ internal sealed class StateWriter : IDisposable
                 _writer.RollBack();
             }
 
-            // The next rows take the place of those that are in the database by then.
+            // A checkpoint lets the next attempt reuse the journal space of rows that are then in the database file.
             Checkpoint();
             return false;
         }
         catch (SqliteException failure)
         {
-            // Named here, because whoever waits for these rows may be the first to end the daemon for it.
+            // Add the context here, because a thread that waits for these rows may be the first to stop the daemon with this
+            // error.
             throw StoreException.Failed(_writer.Path, "writing rows", failure);
         }
     }
@@ -93,10 +93,11 @@ internal sealed class StateWriter : IDisposable
     }
 
     /// <summary>
-    /// Moves the whole journal into the file and flushes it, unless a reader still needs the old pages: most of it while rows
-    /// may be written, the rest while none are. SQLite flushes the journal before and the file after, and says so when that fails.
+    /// Moves the whole journal into the database file and flushes it, unless a reader still needs the old pages. Most of it is
+    /// moved while writes continue, and the rest with writes blocked. SQLite flushes the journal before and the file after, and
+    /// reports any failure.
     /// </summary>
-    /// <returns>Up to where the file is durable. On a full disk it may be as far as before.</returns>
+    /// <returns>The index up to which the file is durable. On a full disk it may be unchanged.</returns>
     public LogIndex Checkpoint()
     {
         try
@@ -146,7 +147,9 @@ internal sealed class StateWriter : IDisposable
         _writer.Dispose();
     }
 
-    /// <summary>The journal stays bounded although nobody may ask for a checkpoint; one that a reader holds up is tried again later.</summary>
+    /// <summary>
+    /// Keeps the journal bounded even if no caller requests a checkpoint. A checkpoint that a reader blocks is retried later.
+    /// </summary>
     private void BoundJournal()
     {
         if (_rows.Bytes > _checkpointAt)

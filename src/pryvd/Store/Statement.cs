@@ -4,8 +4,8 @@ using SQLitePCL;
 namespace Pryvd.Store;
 
 /// <summary>
-/// One prepared statement, used again and again. SqliteCommand looks its parameters up by name and makes a reader for each
-/// run, which takes longer than SQLite itself does for one small row.
+/// A reusable prepared statement. SqliteCommand looks up parameters by name and creates a reader for each run, which costs more
+/// than SQLite's own work for one small row.
 /// </summary>
 internal sealed class Statement : IDisposable
 {
@@ -25,7 +25,7 @@ internal sealed class Statement : IDisposable
         return this;
     }
 
-    /// <param name="text">UTF-8.</param>
+    /// <summary>Binds UTF-8 text.</summary>
     public Statement Bind(int parameter, ReadOnlySpan<byte> text)
     {
         Check(raw.sqlite3_bind_text(statement, parameter, text));
@@ -44,7 +44,7 @@ internal sealed class Statement : IDisposable
         return this;
     }
 
-    /// <summary>Goes to the next row; false after the last, and then the statement is ready to be run again.</summary>
+    /// <summary>Advances to the next row. Returns false after the last row, when the statement is ready to run again.</summary>
     public bool Step()
     {
         var code = raw.sqlite3_step(statement);
@@ -62,7 +62,7 @@ internal sealed class Statement : IDisposable
         return false;
     }
 
-    /// <summary>Runs a statement that gives no rows.</summary>
+    /// <summary>Runs a statement that returns no rows.</summary>
     public void Run()
     {
         if (Step())
@@ -74,11 +74,15 @@ internal sealed class Statement : IDisposable
     /// <summary>Ends a run before its last row.</summary>
     public void Reset() => raw.sqlite3_reset(statement);
 
-    /// <summary>Columns are numbered from 0.</summary>
-    /// <summary>Nothing where there is NULL, which a sound database never holds.</summary>
+    /// <summary>
+    /// Returns the text of a zero-based column, or an empty string for NULL, which an intact database never contains.
+    /// </summary>
     public string Text(int column) => raw.sqlite3_column_text(statement, column).utf8_to_string() ?? "";
 
-    /// <summary>Text as bytes, which hold until the next step. (As a blob, because only there the length is known.)</summary>
+    /// <summary>
+    /// Returns the text as UTF-8 bytes, valid until the next step. It is read as a blob because only that call provides the
+    /// length.
+    /// </summary>
     public ReadOnlySpan<byte> Utf8(int column) => raw.sqlite3_column_blob(statement, column);
 
     public long Number(int column) => raw.sqlite3_column_int64(statement, column);

@@ -4,8 +4,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Store;
 
 /// <summary>
-/// The store cannot go on: the disk failed, a file is damaged, or it was written by a newer version. After one of these the
-/// store never answers again (invariant 3).
+/// The store cannot continue: the disk failed, a file is damaged, or a newer version wrote it. After this exception the store
+/// never answers again (invariant 3).
 /// </summary>
 public sealed class StoreException : Exception
 {
@@ -19,13 +19,25 @@ public sealed class StoreException : Exception
     {
     }
 
-    /// <summary>SQLite, or a row, said that <paramref name="file"/> cannot be relied on.</summary>
+    /// <summary>
+    /// Creates the exception for a SQLite error or a damaged row that makes <paramref name="file"/> unreliable.
+    /// </summary>
     public static StoreException Failed(string file, string during, Exception cause) => new($"{file}: {during} failed ({cause.Message}). {WayOut(file, cause)}", cause);
 
-    /// <summary>On a full disk the file is whole, and must not be put away.</summary>
-    private static string WayOut(string file, Exception cause) => cause is SqliteException refusal && Database.IsFull(refusal)
-        ? "Nothing is lost: free some space on that disk, and the node goes on by itself."
-        : FileSystem.WhyNotWritable(file) is { } mount ? $"{mount}."
-        : "Nothing more is answered from it, because what was written last may be lost. "
-            + $"Mend the disk and start again. If the file is damaged: {StateAnew.HowTo(Path.GetDirectoryName(Path.GetFullPath(file))!)}";
+    /// <summary>Returns advice for the operator. On a full disk the file is intact and must not be discarded.</summary>
+    private static string WayOut(string file, Exception cause)
+    {
+        if (cause is SqliteException refusal && Database.IsFull(refusal))
+        {
+            return "Nothing is lost: free some space on that disk, and the node continues automatically.";
+        }
+
+        if (FileSystem.WhyNotWritable(file) is { } mount)
+        {
+            return $"{mount}.";
+        }
+
+        return "No more requests are answered from it, because the latest writes may be lost. "
+            + $"Repair the disk and start pryvd again. If the file is damaged: {StateAnew.HowTo(Path.GetDirectoryName(Path.GetFullPath(file))!)}";
+    }
 }

@@ -3,11 +3,12 @@ using Pryvd.Model;
 
 namespace Pryvd.Store;
 
-/// <summary>How far the state has come.</summary>
+/// <summary>The log position of the state, with related bookkeeping.</summary>
 /// <param name="TimeMs">Time of the last command.</param>
-/// <param name="EventsPrunedTo">The newest event that is no longer kept.</param>
-/// <param name="EventCount">How many events are kept.</param>
-/// <param name="Configuration">The encoded Raft configuration of the last configuration entry applied; before the first, that of the log's beginning.</param>
+/// <param name="EventsPrunedTo">The position of the newest pruned event.</param>
+/// <param name="EventCount">Number of retained events.</param>
+/// <param name="Configuration">The encoded Raft configuration of the last applied configuration entry; before the first one, the
+/// configuration that the log started with.</param>
 internal sealed record StoreProgress(LogPosition Position, long TimeMs, EventPosition EventsPrunedTo, long EventCount, ReadOnlyMemory<byte> Configuration)
 {
     public static readonly StoreProgress None = new(LogPosition.Zero, 0, EventPosition.Zero, 0, ReadOnlyMemory<byte>.Empty);

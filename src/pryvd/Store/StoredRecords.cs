@@ -7,10 +7,10 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Store;
 
-/// <summary>What commands read of the rows that are not held in memory: those on disk, and those on their way there.</summary>
+/// <summary>Gives commands access to the rows that are not held in memory, whether they are on disk or pending.</summary>
 internal sealed class StoredRecords : IRecords
 {
-    /// <summary>As many events as are kept unless someone sets another number: 4 MB.</summary>
+    /// <summary>Covers the default number of retained events, and takes 4 MB.</summary>
     private const int MostEventsKnown = 1 << 17;
 
     private const int MostRequestsKnown = 4_096;
@@ -22,7 +22,8 @@ internal sealed class StoredRecords : IRecords
     private readonly OldestRows<RequestId> _requests;
     private readonly OldestWaiting _waiting = new();
 
-    /// <param name="database">A connection of its own, for the thread that applies.</param>
+    /// <summary>Creates the reader.</summary>
+    /// <param name="database">A dedicated connection for the apply thread.</param>
     public StoredRecords(Database database, WriteBehind pending, long eventCount)
     {
         _pending = pending;
@@ -31,7 +32,7 @@ internal sealed class StoredRecords : IRecords
         _findUser = database.Prepare(StoredUsers.Find);
         var events = database.Prepare(PageAfter("key, json_extract(value, '$.time_ms')", "events"));
         var requests = database.Prepare(PageAfter("key", "requests"));
-        // Of events those that wait come after all on the disk.
+        // Pending events always sort after all events on disk.
         _events = new(MostEventsKnown, comeInOrder: true, after => Read(events, after.Position.SortKey(), ReadEvent, _ => true));
         _requests = new(MostRequestsKnown, comeInOrder: false, ReadRequests);
 
@@ -58,14 +59,19 @@ internal sealed class StoredRecords : IRecords
     public User? FindUser(string component, string key)
     {
         var row = UserRow.Key(component, key);
-        return _pending.TryFind(Tables.Users, row, out var found) ? (found is null ? null : UserRow.Read(row, found)) : StoredUsers.Read(_findUser, row);
+        if (!_pending.TryFind(Tables.Users, row, out var found))
+        {
+            return StoredUsers.Read(_findUser, row);
+        }
+
+        return found is null ? null : UserRow.Read(row, found);
     }
 
     public KeptEvent? OldestEvent(int number) => _events.At(number);
 
     public RequestId? OldestRequest(int number) => _requests.At(number);
 
-    /// <summary>To be told of what every command came to.</summary>
+    /// <summary>Must be called with the outcome of every command.</summary>
     public void Changed(in Outcome outcome)
     {
         for (var i = 0; i < outcome.Changes.Count; i++)
@@ -80,7 +86,7 @@ internal sealed class StoredRecords : IRecords
         }
     }
 
-    /// <summary>Events and replies go the oldest first, as <see cref="Pruning"/> bounds them.</summary>
+    /// <summary>Events and replies are deleted oldest first, by <see cref="Pruning"/>.</summary>
     private void Changed(in RowChange change)
     {
         if (change.Made is { } item)
@@ -116,12 +122,13 @@ internal sealed class StoredRecords : IRecords
 
     private static KeptEvent ReadEvent(Statement row) => EventPosition.TryParse(row.Text(0), out var position)
         ? new KeptEvent(position, row.Number(1))
-        : throw new RowDamageException($"row '{row.Text(0)}' of events has no position for its key");
+        : throw new RowDamageException($"the key of row '{row.Text(0)}' in table events is not a valid position");
 
     /// <summary>
-    /// A page as the disk has it, if it is full and no row that waits belongs in it; else what waits is written first. That takes a while, and commands wait.
+    /// Reads a page from disk. If the page is not full or a pending row belongs in it, the pending rows are written first, which
+    /// is slow and blocks commands.
     /// </summary>
-    /// <param name="isWholeTo">Whether no row that waits comes before this one.</param>
+    /// <param name="isWholeTo">Returns true if no pending row sorts before the given row.</param>
     private List<T> Read<T>(Statement rows, string after, Func<Statement, T> read, Func<T, bool> isWholeTo)
         where T : struct, IComparable<T>
     {

@@ -5,29 +5,29 @@ using Pryvd.Model.Users;
 namespace Pryvd.Store;
 
 /// <summary>
-/// The users of this node's state, as they are now: they are on the disk alone, so a view of them may be newer than the rest of a <see cref="ReadView"/>
-/// that was taken before, and never older.
+/// Reads the current users from this node's state. Users are stored only on disk, so the result may be newer than an earlier
+/// <see cref="ReadView"/>, but never older.
 /// </summary>
 public sealed class StoredUsers(StateStore store)
 {
-    /// <summary>The statement that finds one row.</summary>
+    /// <summary>The query for one user row.</summary>
     internal const string Find = "SELECT value FROM users WHERE key = ?1";
 
     private const string Page = "SELECT key, value FROM users WHERE key >= ?1 AND key <> ?2 AND key < ?3 AND (?4 < 0 OR json_extract(value, '$.home') = ?4) ORDER BY key LIMIT ?5";
 
-    /// <summary>Null when the component has no such user.</summary>
-    /// <param name="key">Of a <see cref="UserName"/>.</param>
+    /// <summary>Returns null if the component has no such user.</summary>
+    /// <param name="key">The key of a <see cref="UserName"/>.</param>
     public User? At(string component, string key)
     {
         var row = UserRow.Key(component, key);
         return store.FindRow(Tables.Users, row, database => Value(database.PrepareKept(Find), row)) is { } found ? UserRow.Read(row, found) : null;
     }
 
-    /// <summary>In the order of their keys.</summary>
-    /// <param name="component">Empty for all components; then there is no prefix.</param>
-    /// <param name="prefix">Of the key.</param>
-    /// <param name="home">Only those of this instance; null for all.</param>
-    /// <param name="after">The row's key of the last user of the page before, or empty.</param>
+    /// <summary>Returns a page of users, sorted by key.</summary>
+    /// <param name="component">Empty for all components, in which case the prefix is ignored.</param>
+    /// <param name="prefix">Prefix of the user key.</param>
+    /// <param name="home">Limits the result to the users of this instance; null for all.</param>
+    /// <param name="after">The row key of the last user on the previous page, or empty.</param>
     public IReadOnlyList<User> After(string component, string prefix, InstanceId? home, string after, int limit)
     {
         store.Flush();
@@ -46,11 +46,11 @@ public sealed class StoredUsers(StateStore store)
         });
     }
 
-    /// <summary>Who has left an instance, the first first.</summary>
-    /// <param name="after">Where in the log, as <see cref="FormerUser.Left"/>; empty for the beginning.</param>
+    /// <summary>Returns the users that have left an instance, in the order in which they left.</summary>
+    /// <param name="after">A log position, as in <see cref="FormerUser.Left"/>; empty to start at the beginning.</param>
     public IReadOnlyList<FormerUser> Former(InstanceId instance, string after)
     {
-        // Instances start on a full disk, too.
+        // Instances must be able to start on a full disk.
         store.FlushIfRoom();
         var prefix = FormerUserRow.PrefixOf(instance);
         return store.ReadRows(database =>
@@ -58,13 +58,13 @@ public sealed class StoredUsers(StateStore store)
             using var rows = database.PrepareOnce("SELECT key, value FROM former_users WHERE key > ?1 AND key < ?2 ORDER BY key");
             rows.Bind(1, prefix + (after.Length > 0 ? after + UserRow.End : "")).Bind(2, prefix + UserRow.End);
 
-            // The one that names nobody stands last, and those whom it is for left first.
+            // Sort again: the row without a user name has the last key, but stands for the users that left first.
             return ReadFormer(rows).Where(user => string.CompareOrdinal(user.Left, after) > 0).OrderBy(user => user.Left, StringComparer.Ordinal).ToList();
         });
     }
 
-    /// <summary>All instances of a component that somebody has left.</summary>
-    /// <param name="key">Of a <see cref="UserName"/>.</param>
+    /// <summary>Returns a record for each instance of a component that the user has left.</summary>
+    /// <param name="key">The key of a <see cref="UserName"/>.</param>
     public IReadOnlyList<FormerUser> FormerOf(string component, string key)
     {
         store.FlushIfRoom();
@@ -76,8 +76,10 @@ public sealed class StoredUsers(StateStore store)
         });
     }
 
-    /// <summary>Keys of the rows of some who left before a time; of an instance the first first.</summary>
-    /// <param name="timeMs">In the cluster's time.</param>
+    /// <summary>
+    /// Returns a limited number of row keys of users that left before a time, oldest first within each instance.
+    /// </summary>
+    /// <param name="timeMs">In cluster time.</param>
     public IReadOnlyList<string> FormerBefore(long timeMs, int limit)
     {
         store.FlushIfRoom();
@@ -106,7 +108,7 @@ public sealed class StoredUsers(StateStore store)
         return found;
     }
 
-    /// <summary>For the thread that applies, on a connection of its own.</summary>
+    /// <summary>Reads a user for the apply thread, which has its own connection.</summary>
     internal static User? Read(Statement find, string row) => Value(find, row) is { } found ? UserRow.Read(row, found) : null;
 
     private static string? Value(Statement find, string row)

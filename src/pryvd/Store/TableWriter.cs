@@ -2,7 +2,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Store;
 
-/// <summary>Puts and deletes rows of one table, and keeps the digest in step.</summary>
+/// <summary>Writes and deletes the rows of one table, and updates the digest accordingly.</summary>
 internal sealed class TableWriter(Database database, Table table)
 {
     private readonly Statement _get = database.Prepare($"SELECT value FROM {table.Name} WHERE key = ?1");
@@ -10,7 +10,7 @@ internal sealed class TableWriter(Database database, Table table)
     private readonly Statement _put = database.Prepare($"INSERT OR REPLACE INTO {table.Name} (key, value) VALUES (?1, ?2)");
     private readonly Statement _delete = database.Prepare($"DELETE FROM {table.Name} WHERE key = ?1");
 
-    /// <summary>In the order of their keys, so that neighbours on the disk are written together.</summary>
+    /// <summary>Writes the rows in key order, so that rows that are adjacent on disk are written together.</summary>
     public MultisetHash Write(IReadOnlyDictionary<byte[], RowChange> rows, MultisetHash digest)
     {
         foreach (var row in rows.Values.OrderBy(row => row.Key, KeyOrder.Instance))
@@ -24,7 +24,7 @@ internal sealed class TableWriter(Database database, Table table)
             {
                 digest = digest.Add(RowHash.Of(table, row.Key, row.Value));
 
-                // A row that is new must not be there: the digest would count the old one for ever.
+                // A plain INSERT fails if a new row already exists. Replacing it would leave the old row in the digest forever.
                 (row.IsNew ? _add : _put).Bind(1, row.Key).Bind(2, row.Value).Run();
             }
         }
@@ -44,15 +44,15 @@ internal sealed class TableWriter(Database database, Table table)
     }
 }
 
-/// <summary>The one way in which replicated rows change on the disk.</summary>
+/// <summary>The only code path that changes replicated rows on disk.</summary>
 internal sealed class RowWriter(Database database)
 {
     private readonly TableWriter[] _tables = [.. Tables.All.Select(table => new TableWriter(database, table))];
 
-    /// <summary>Bytes of rows written so far, about.</summary>
+    /// <summary>Approximate number of row bytes written so far.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>Makes the changes and returns the digest after them.</summary>
+    /// <summary>Writes the changes and returns the resulting digest.</summary>
     public MultisetHash Write(PendingRows rows, MultisetHash digest)
     {
         foreach (var table in Tables.All)

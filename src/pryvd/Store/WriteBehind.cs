@@ -7,8 +7,8 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Store;
 
 /// <summary>
-/// Rows of applied entries on their way to the disk: a thread of its own writes what has gathered, many entries in one
-/// transaction. The log holds them all meanwhile, so a crash costs nothing but applying them again.
+/// Buffers the rows of applied entries. A background thread writes them to disk, many entries per transaction. The log still has
+/// these entries, so a crash only means applying them again.
 /// </summary>
 internal sealed class WriteBehind : IDisposable
 {
@@ -35,17 +35,18 @@ internal sealed class WriteBehind : IDisposable
     private bool _endsIfFull;
     private bool _stopped;
 
-    /// <param name="written">What the disk has.</param>
-    /// <param name="options">How much may gather, and for how long.</param>
-    /// <param name="write">Writes rows in one transaction; false when the disk is full, and then it is tried again.</param>
-    /// <param name="failed">Told when that failed; nothing is written any more then.</param>
+    /// <summary>Starts the writer thread.</summary>
+    /// <param name="written">The index up to which rows are on disk.</param>
+    /// <param name="options">Limits how many rows are buffered, and for how long.</param>
+    /// <param name="write">Writes rows in one transaction. Returns false if the disk is full, and is then retried.</param>
+    /// <param name="failed">Called if a write fails. Nothing is written after that.</param>
     public WriteBehind(LogIndex written, StoreOptions options, Func<PendingRows, bool> write, Action<Exception> failed)
     {
         (_written, _lastFrom, _options, _write, _failed) = (written, written, options, write, failed);
         _thread = BackgroundThread.Start("state-writer", Run);
     }
 
-    /// <summary>How far the disk has come.</summary>
+    /// <summary>The index up to which rows are on disk.</summary>
     public LogIndex Written
     {
         get
@@ -57,7 +58,7 @@ internal sealed class WriteBehind : IDisposable
         }
     }
 
-    /// <summary>Takes the rows of one entry, if it has any; waits while too many wait already.</summary>
+    /// <summary>Adds the rows of one entry, if any. Blocks while the buffer is full.</summary>
     public void Add(RowChanges? changes, StoreProgress progress)
     {
         lock (_gate)
@@ -81,18 +82,18 @@ internal sealed class WriteBehind : IDisposable
         }
     }
 
-    /// <summary>Returns when all that was added before is on the disk.</summary>
-    /// <param name="isPatient">Also while the disk is full, which may last until somebody comes.</param>
+    /// <summary>Waits until all previously added rows are on disk.</summary>
+    /// <param name="isPatient">Keep waiting while the disk is full, which may last until an operator intervenes.</param>
     /// <exception cref="TimeoutException">The disk is full.</exception>
     public void Flush(bool isPatient)
     {
         if (!TryFlush(isPatient))
         {
-            throw new TimeoutException("The disk of this node is full, and what is asked for has to be written there first. Free some space, or ask another node.");
+            throw new TimeoutException("The disk of this node is full, and the requested data must be written to it before it can be read. Free some space, or use another node.");
         }
     }
 
-    /// <summary>As <see cref="Flush"/>; false when the disk is full.</summary>
+    /// <summary>Like <see cref="Flush"/>, but returns false if the disk is full.</summary>
     public bool TryFlush(bool isPatient = false)
     {
         lock (_gate)
@@ -110,11 +111,11 @@ internal sealed class WriteBehind : IDisposable
     }
 
     /// <summary>
-    /// The reply to a request, where it is in memory. False when only the disk knows. A request is applied at the index at
-    /// which its id was made or later, and all that was applied after a certain index is here: so of a newer id it is known
-    /// that there is none, and nothing is found.
+    /// Looks up the reply to a request in memory. Returns false if the disk must be checked. A request is never applied before
+    /// the index at which its id was created, and all replies after a certain index are in memory. So if a newer id is not found
+    /// here, it has no reply.
     /// </summary>
-    /// <param name="found">The row; null when there is none.</param>
+    /// <param name="found">The row, or null if there is none.</param>
     public bool TryFindReply(Model.RequestId id, string key, out string? found)
     {
         found = null;
@@ -128,8 +129,8 @@ internal sealed class WriteBehind : IDisposable
         }
     }
 
-    /// <summary>A row that waits. False when the disk has it as it is now, or has none.</summary>
-    /// <param name="found">The row; null when it is deleted.</param>
+    /// <summary>Looks up a pending row. Returns false if the disk is up to date for this key.</summary>
+    /// <param name="found">The row, or null if it is being deleted.</param>
     public bool TryFind(Table table, string key, out string? found)
     {
         found = null;
@@ -140,7 +141,10 @@ internal sealed class WriteBehind : IDisposable
         }
     }
 
-    /// <summary>The node is about to stop: nobody waits any more for a full disk to have room. The next start has from the log what was not written.</summary>
+    /// <summary>
+    /// Stops all waiting for free disk space, because the node is shutting down. The next start replays the unwritten rows from
+    /// the log.
+    /// </summary>
     public void EndWaiting()
     {
         lock (_gate)
@@ -150,7 +154,7 @@ internal sealed class WriteBehind : IDisposable
         }
     }
 
-    /// <summary>Writes what waits, unless a write has failed or the disk is full, and ends.</summary>
+    /// <summary>Writes the pending rows, unless a write has failed or the disk is full, and stops the thread.</summary>
     public void Dispose()
     {
         lock (_gate)
@@ -162,7 +166,7 @@ internal sealed class WriteBehind : IDisposable
         _thread.Join();
     }
 
-    /// <summary>Ends without writing what waits: another state takes the place of this one.</summary>
+    /// <summary>Stops without writing the pending rows, because this state is being replaced.</summary>
     public void Abandon()
     {
         lock (_gate)
@@ -209,7 +213,7 @@ internal sealed class WriteBehind : IDisposable
         }
     }
 
-    /// <summary>Waits until there is enough, or for long enough; null at the end.</summary>
+    /// <summary>Waits until a batch is large or old enough to write. Returns null when stopped.</summary>
     private PendingRows? Next()
     {
         lock (_gate)
@@ -244,7 +248,8 @@ internal sealed class WriteBehind : IDisposable
     }
 
     /// <summary>
-    /// Whoever needs the disk hears that it is full until the next try, and those who apply go on until too much waits. The log has it all. False when the node stops.
+    /// Marks the disk as full until the next attempt. Flushes fail meanwhile, and entries are applied until the buffer is full;
+    /// the log has them all. Returns false if the node is stopping.
     /// </summary>
     private bool WaitForRoom()
     {

@@ -15,20 +15,20 @@ using Pryvd.Rpc;
 namespace Pryvd.Web;
 
 /// <summary>
-/// The gRPC services of the local socket as JSON. GET calls what reads, everywhere. POST calls everything where it is known who asks: on the local
-/// socket, and elsewhere with a token that may operate.
+/// Exposes the gRPC services of the local socket as JSON. GET can call read-only methods on any endpoint. POST can call all
+/// methods, but only for an identified caller: on the local socket, or with an 'operate' token.
 /// </summary>
 internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, AuditLog audit)
 {
     private const string PublicPackage = "pryv.v1";
     public const string ContentType = "application/json";
     public const string LinesContentType = "application/x-ndjson";
-    private const string LocalSocket = "On the node itself there is the local socket: curl --unix-socket /run/pryvd/pryvd.sock.";
-    private const string NoJson = "A change over the network needs the header 'Content-Type: application/json', because a page of another site cannot send that.";
-    private const string NoSecrets = "Secrets are shown on the local socket alone, where the kernel says who asks; leave out reveal, or ask there.";
+    private const string LocalSocket = "On the node itself, use the local socket: curl --unix-socket /run/pryvd/pryvd.sock.";
+    private const string NoJson = "A change over the network needs the header 'Content-Type: application/json', which protects against cross-site requests.";
+    private const string NoSecrets = "Secrets are shown only on the local socket, where the kernel identifies the caller. Omit 'reveal', or use the local socket.";
     private static readonly JsonFormatter Formatter = new(JsonFormatter.Settings.Default.WithFormatDefaultValues(true));
 
-    /// <summary>The methods of all services that a gRPC server has.</summary>
+    /// <summary>Creates the API from the public services of a gRPC server.</summary>
     public static JsonApi Of(WebApplication grpc)
     {
         var services = grpc.Services;
@@ -54,8 +54,8 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
 
     public static string Format(IMessage message) => Formatter.Format(message);
 
-    /// <param name="http">The request.</param>
-    /// <param name="path">Service and method; empty for the list of all.</param>
+    /// <summary>Handles a request.</summary>
+    /// <param name="path">The service and method; empty to list all methods.</param>
     public async Task AnswerAsync(HttpContext http, string path)
     {
         try
@@ -85,7 +85,7 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
         }
         catch (OperationCanceledException) when (http.RequestAborted.IsCancellationRequested)
         {
-            // The caller is gone.
+            // The caller has disconnected.
         }
     }
 
@@ -100,7 +100,7 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
         if (!isPost && (method.Changes || !HttpMethods.IsGet(http.Request.Method)))
         {
             http.Response.Headers.Allow = method.Changes ? "POST" : "GET, POST";
-            throw new RpcException(new Status(StatusCode.Unimplemented, $"{method.Path} is called with {http.Response.Headers.Allow}, not with {http.Request.Method}."));
+            throw new RpcException(new Status(StatusCode.Unimplemented, $"{method.Path} must be called with {http.Response.Headers.Allow}, not with {http.Request.Method}."));
         }
     }
 
@@ -110,12 +110,23 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
         return new RpcException(new Status(StatusCode.PermissionDenied, reason));
     }
 
-    /// <summary>Why the caller may not use POST; null for those who may.</summary>
-    private static string? WhyNoPost(HttpContext http) =>
-        Visitors.IsLocalSocket(http) ? null
-        : http.Features.Get<RemoteCaller>() is not { } caller ? $"This port answers GET alone, because it does not know who asks. {LocalSocket}"
-        : caller.MayOperate ? null
-        : $"The token of {caller.Name} may read, with GET alone. Changes take one with 'operate' in its line of http_token_file. {LocalSocket}";
+    /// <summary>Returns the reason why the caller may not use POST, or null if it may.</summary>
+    private static string? WhyNoPost(HttpContext http)
+    {
+        if (Visitors.IsLocalSocket(http))
+        {
+            return null;
+        }
+
+        if (http.Features.Get<RemoteCaller>() is not { } caller)
+        {
+            return $"This port accepts only GET, because it cannot identify the caller. {LocalSocket}";
+        }
+
+        return caller.MayOperate
+            ? null
+            : $"The token of {caller.Name} is read-only and allows only GET. Changes need a token with 'operate' in its line of http_token_file. {LocalSocket}";
+    }
 
     private JsonObject List(bool mayChange) => new()
     {

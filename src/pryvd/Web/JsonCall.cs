@@ -3,13 +3,12 @@ using Microsoft.AspNetCore.Http;
 
 namespace Pryvd.Web;
 
-/// <summary>A call that came over HTTP, as the handler of a gRPC method sees it.</summary>
-/// <param name="method">As gRPC names it, for example /pryv.v1.Nodes/ListNodes.</param>
-/// <param name="http">The request.</param>
-/// <param name="cancel">Ends when the caller is gone, and for a stream when the daemon stops.</param>
+/// <summary>Adapts an HTTP request to the call context that a gRPC handler expects.</summary>
+/// <param name="method">The full gRPC method name, for example /pryv.v1.Nodes/ListNodes.</param>
+/// <param name="cancel">Cancelled when the caller disconnects, and for streams also when the daemon stops.</param>
 internal sealed class JsonCall(string method, HttpContext http, CancellationToken cancel) : ServerCallContext
 {
-    /// <summary>Where Grpc.AspNetCore looks for the request of a call that is not its own.</summary>
+    /// <summary>The key under which Grpc.AspNetCore looks for the HttpContext in a call context that it did not create.</summary>
     private const string RequestKey = "__HttpContext";
 
     protected override string MethodCore => method;
@@ -36,6 +35,6 @@ internal sealed class JsonCall(string method, HttpContext http, CancellationToke
 
     protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) => throw new NotSupportedException();
 
-    /// <summary>Tells the reader of a stream that it has begun.</summary>
+    /// <summary>Flushes the headers, so that the client knows that the stream has started.</summary>
     protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) => http.Response.Body.FlushAsync(cancel);
 }

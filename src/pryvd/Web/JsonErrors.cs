@@ -8,10 +8,15 @@ using Microsoft.AspNetCore.Http;
 
 namespace Pryvd.Web;
 
-/// <summary>What went wrong, as HTTP says it: {"error":{"code":"NOT_FOUND","message":"..."}}, also as the last line of a stream.</summary>
+/// <summary>
+/// Formats errors for HTTP as {"error":{"code":"NOT_FOUND","message":"..."}}, either as the response or as the last line of a
+/// stream.
+/// </summary>
 internal static partial class JsonErrors
 {
-    /// <summary>Quotes stay readable; no browser takes this for a page, since its type says otherwise.</summary>
+    /// <summary>
+    /// Keeps quotes readable. This is safe because the content type stops browsers from treating the response as HTML.
+    /// </summary>
     private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public static byte[] Text(Status status) => Encoding.UTF8.GetBytes(new JsonObject
@@ -19,7 +24,7 @@ internal static partial class JsonErrors
         ["error"] = new JsonObject { ["code"] = Words().Replace(status.StatusCode.ToString(), "_$0").ToUpperInvariant(), ["message"] = status.Detail },
     }.ToJsonString(Readable) + "\n");
 
-    /// <summary>Answers a request that has no answer yet.</summary>
+    /// <summary>Writes an error response. The response must not have started yet.</summary>
     public static async Task WriteAsync(HttpContext http, Status status)
     {
         http.Response.StatusCode = HttpStatus(status.StatusCode);

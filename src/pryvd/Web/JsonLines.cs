@@ -6,11 +6,13 @@ using Microsoft.AspNetCore.Http;
 
 namespace Pryvd.Web;
 
-/// <summary>The messages of a stream, each as a line of JSON.</summary>
+/// <summary>Writes each message of a stream as one line of JSON.</summary>
 internal sealed class JsonLines<T> : IServerStreamWriter<T>, IAsyncDisposable
     where T : class
 {
-    /// <summary>Seconds between empty lines, for who asks for them: firewalls forget a silent connection, and tell neither side.</summary>
+    /// <summary>
+    /// Request header that asks for an empty line every N seconds. Firewalls drop idle connections without notifying either side.
+    /// </summary>
     private const string PulseHeader = "Pryvd-Pulse";
 
     private readonly HttpContext _http;
@@ -34,7 +36,10 @@ internal sealed class JsonLines<T> : IServerStreamWriter<T>, IAsyncDisposable
     public Task WriteAsync(T message, CancellationToken cancellationToken) =>
         SendAsync(Encoding.UTF8.GetBytes(JsonApi.Format((IMessage)message) + "\n"), cancellationToken);
 
-    /// <summary>Says as the last line why the stream ended; a reader that does not even take what came before is cut off.</summary>
+    /// <summary>
+    /// Writes the reason why the stream ended as the last line. If the client has not read the previous write, the connection is
+    /// aborted instead.
+    /// </summary>
     public async Task EndAsync(Status reason)
     {
         _timer.Dispose();
@@ -54,7 +59,10 @@ internal sealed class JsonLines<T> : IServerStreamWriter<T>, IAsyncDisposable
         await _pulsing.ConfigureAwait(false);
     }
 
-    /// <summary>Sends empty lines. Until the first answer a refusal has a status of its own, and a reader that is behind has enough to read.</summary>
+    /// <summary>
+    /// Sends empty lines. None are sent before the response has started, so that an error can still set the HTTP status, or while
+    /// the client is behind.
+    /// </summary>
     private async Task PulseAsync()
     {
         try
@@ -69,7 +77,7 @@ internal sealed class JsonLines<T> : IServerStreamWriter<T>, IAsyncDisposable
         }
         catch (Exception gone) when (gone is OperationCanceledException or IOException)
         {
-            // The reader is gone, which ends the stream, too.
+            // The client has disconnected, which also ends the stream.
         }
     }
 

@@ -9,12 +9,11 @@ using Pryvd.Rpc;
 namespace Pryvd.Web;
 
 /// <summary>
-/// Takes the methods of services as a gRPC server does, with the same code around each call: the audit log, and errors that say what happened.
+/// Binds the methods of a service as a gRPC server does, with the same interceptors: the audit log and error mapping.
 /// </summary>
-/// <param name="service">The service that is taken.</param>
-/// <param name="known">Where its methods go.</param>
-/// <param name="audit">Outermost, so that it sees refused calls, too.</param>
-/// <param name="errors">Next to the handler.</param>
+/// <param name="known">Receives the bound methods.</param>
+/// <param name="audit">The outer interceptor, so that it also sees rejected calls.</param>
+/// <param name="errors">The inner interceptor.</param>
 /// <param name="stopping">Ends streams when the daemon stops.</param>
 internal sealed class JsonMethods(
     ServiceDescriptor service, Dictionary<string, JsonMethod> known, AuditLog audit, CallErrors errors, CancellationToken stopping) : ServiceBinderBase
@@ -47,12 +46,14 @@ internal sealed class JsonMethods(
             }
         });
 
-    /// <summary>HTTP/1.1 has no good way to stream requests; artifacts go through the command line.</summary>
+    /// <summary>
+    /// Client streaming is not exposed, because HTTP/1.1 supports it poorly. Artifacts are uploaded with the CLI.
+    /// </summary>
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ClientStreamingServerMethod<TRequest, TResponse>? handler)
     {
     }
 
-    /// <summary>As above.</summary>
+    /// <summary>Duplex streaming is not exposed, because HTTP/1.1 supports it poorly.</summary>
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler)
     {
     }
@@ -66,15 +67,17 @@ internal sealed class JsonMethods(
     }
 }
 
-/// <summary>A method of a gRPC service that can be called with JSON.</summary>
-/// <param name="Path">Service and method, for example Nodes/ListNodes.</param>
-/// <param name="Changes">Whether it may change something.</param>
-/// <param name="Streams">Whether it answers with lines that may go on forever.</param>
-/// <param name="Request">What it takes.</param>
-/// <param name="Reply">What it answers with.</param>
-/// <param name="AnswerAsync">Calls it and writes the reply.</param>
+/// <summary>A gRPC method that can be called with JSON.</summary>
+/// <param name="Path">The service and method, for example Nodes/ListNodes.</param>
+/// <param name="Changes">Whether the method may change state.</param>
+/// <param name="Streams">Whether the response is a stream of lines that may never end.</param>
+/// <param name="Request">The request type.</param>
+/// <param name="Reply">The reply type.</param>
+/// <param name="AnswerAsync">Calls the method and writes the reply.</param>
 internal sealed record JsonMethod(string Path, bool Changes, bool Streams, MessageDescriptor Request, MessageDescriptor Reply, Func<IMessage, HttpContext, Task> AnswerAsync)
 {
-    /// <summary>Whether a query cannot say all that it takes.</summary>
+    /// <summary>
+    /// Whether the method needs a POST body, because it changes state or a query string cannot express its request.
+    /// </summary>
     public bool NeedsBody => Changes || Request.Fields.InDeclarationOrder().Any(item => item.IsRepeated);
 }

@@ -7,7 +7,10 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Web;
 
-/// <summary>The request message of a call: from the query of a GET, such as ?limit=20&amp;mode.stale=true, or from the JSON of a POST.</summary>
+/// <summary>
+/// Parses the request message of a call from the query string of a GET, such as ?limit=20&amp;mode.stale=true, or from the JSON
+/// body of a POST.
+/// </summary>
 internal static class JsonRequest
 {
     private static readonly JsonParser Parser = new(JsonParser.Settings.Default);
@@ -29,7 +32,7 @@ internal static class JsonRequest
         return Parse(json.ToJsonString(), type);
     }
 
-    /// <summary>What a query may hold: fields, and those of messages after a dot.</summary>
+    /// <summary>Returns the query parameters of a request type: its fields, with those of nested messages after a dot.</summary>
     public static IEnumerable<(string Name, FieldDescriptor Field)> Parameters(MessageDescriptor type) => type.Fields.InDeclarationOrder().Where(field => !field.IsRepeated)
         .SelectMany(field => field.FieldType == FieldType.Message ? Parameters(field.MessageType).Select(inner => ($"{field.JsonName}.{inner.Name}", inner.Field)) : [(field.JsonName, field)]);
 
@@ -56,7 +59,7 @@ internal static class JsonRequest
         }
         catch (Exception unfit) when (unfit is InvalidProtocolBufferException or InvalidJsonException or ArgumentException)
         {
-            throw Errors.Invalid($"This is no {type.Name}: {unfit.Message}");
+            throw Errors.Invalid($"This is not a valid {type.Name}: {unfit.Message}");
         }
     }
 
@@ -66,7 +69,7 @@ internal static class JsonRequest
         var field = type.Fields.InDeclarationOrder().FirstOrDefault(known => !known.IsRepeated && (known.JsonName == parts[0] || known.Name == parts[0]));
         if (field is null || (field.FieldType == FieldType.Message) != (parts.Length == 2))
         {
-            throw Errors.Invalid($"'{Clip.To(name, 80)}' cannot be given here; there is {string.Join(", ", Names(type).DefaultIfEmpty("nothing to give"))}.");
+            throw Errors.Invalid($"Unknown parameter '{Clip.To(name, 80)}'. Valid parameters: {string.Join(", ", Names(type).DefaultIfEmpty("none"))}.");
         }
 
         if (parts.Length == 2)

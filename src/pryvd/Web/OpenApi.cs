@@ -4,7 +4,10 @@ using Pryvd.Membership;
 
 namespace Pryvd.Web;
 
-/// <summary>The API as an OpenAPI document, made from the descriptors of the gRPC services: one operation for each method, one schema for each message.</summary>
+/// <summary>
+/// Generates the OpenAPI document from the descriptors of the gRPC services, with one operation per method and one schema per
+/// message.
+/// </summary>
 internal sealed class OpenApi
 {
     private readonly JsonObject _paths = [];
@@ -62,7 +65,7 @@ internal sealed class OpenApi
         return operation;
     }
 
-    /// <summary>Refers to the schema of a message, which is made when it is first needed.</summary>
+    /// <summary>Returns a reference to the schema of a message, which is created on first use.</summary>
     private JsonObject Of(MessageDescriptor message)
     {
         var name = message.FullName[(message.File.Package.Length + 1)..];
@@ -72,16 +75,19 @@ internal sealed class OpenApi
             _schemas[name] = new JsonObject { ["type"] = "object", ["properties"] = properties };
             foreach (var field in message.Fields.InDeclarationOrder())
             {
-                properties[field.JsonName] = field.IsMap ? new JsonObject { ["type"] = "object", ["additionalProperties"] = Single(field.MessageType.FindFieldByName("value")) }
-                    : field.IsRepeated ? new JsonObject { ["type"] = "array", ["items"] = Single(field) }
-                    : Single(field);
+                properties[field.JsonName] = field switch
+                {
+                    { IsMap: true } => new JsonObject { ["type"] = "object", ["additionalProperties"] = Single(field.MessageType.FindFieldByName("value")) },
+                    { IsRepeated: true } => new JsonObject { ["type"] = "array", ["items"] = Single(field) },
+                    _ => Single(field),
+                };
             }
         }
 
         return Reference(name);
     }
 
-    /// <summary>One value, as protobuf's JSON writes it.</summary>
+    /// <summary>Returns the schema of a single value in protobuf's JSON mapping.</summary>
     private JsonObject Single(FieldDescriptor field) => field.FieldType switch
     {
         FieldType.Message => Of(field.MessageType),

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Pryvd.Web;
 
-/// <summary>A file of the dashboard, from the program itself.</summary>
+/// <summary>A static file of the dashboard, embedded in the executable.</summary>
 internal sealed class PageFile
 {
     private const string Prefix = "page/";
@@ -30,13 +30,13 @@ internal sealed class PageFile
             ".css" => "text/css; charset=utf-8",
             ".js" => "text/javascript; charset=utf-8",
             ".svg" => "image/svg+xml",
-            var other => throw new InvalidOperationException($"What type has {other}?"),
+            var other => throw new InvalidOperationException($"No content type is defined for {other}."),
         };
     }
 
     public static PageFile? Find(string path) => All.GetValueOrDefault(path == "/" ? "/index.html" : path);
 
-    /// <summary>The browser asks each time whether it still has the newest, so that an upgrade shows at once.</summary>
+    /// <summary>Sends the file. Browsers revalidate it on every request, so that an upgrade takes effect immediately.</summary>
     public async Task WriteAsync(HttpContext http)
     {
         (http.Response.Headers.CacheControl, http.Response.Headers.ETag) = ("no-cache", _tag);

@@ -8,24 +8,28 @@ using Microsoft.AspNetCore.Connections.Features;
 namespace Pryvd.Web;
 
 /// <summary>
-/// Connections of the local socket that do not speak HTTP/2. gRPC clients begin with the fixed words of HTTP/2, and curl and browsers do
-/// not. Kestrel takes one of both on a socket without TLS, so the others are passed to a second server, which accepts them here.
+/// Receives the local socket's connections that do not speak HTTP/2. gRPC clients start with the HTTP/2 preface, but curl and
+/// browsers do not. Without TLS, Kestrel supports only one protocol per socket, so these connections are passed to a second
+/// server that accepts them from this listener.
 /// </summary>
 internal sealed class PlainConnections : IConnectionListenerFactory, IConnectionListenerFactorySelector, IConnectionListener
 {
-    /// <summary>While the second server starts. It takes no more at a time; further ones are closed.</summary>
+    /// <summary>
+    /// Maximum number of connections queued while the second server starts. It serves no more than this at once, and further ones
+    /// are closed.
+    /// </summary>
     private const int MostWaiting = 128;
 
     private readonly Channel<HandedConnection> _waiting = Channel.CreateBounded<HandedConnection>(MostWaiting);
 
     public EndPoint EndPoint { get; } = new DnsEndPoint("local-socket", 1);
 
-    /// <summary>Completes when there is a server that accepts.</summary>
+    /// <summary>Returns a task that completes when the second server is accepting connections.</summary>
     public Func<Task> Serving { get; set; } = () => Task.CompletedTask;
 
     private static ReadOnlySpan<byte> Http2 => "PRI"u8;
 
-    /// <summary>Goes around the server of the local socket.</summary>
+    /// <summary>Connection middleware for the local socket's gRPC server.</summary>
     public ConnectionDelegate Sort(ConnectionDelegate grpc) => async connection =>
     {
         switch (await IsHttp2Async(connection).ConfigureAwait(false))
@@ -71,7 +75,7 @@ internal sealed class PlainConnections : IConnectionListenerFactory, IConnection
         }
     }
 
-    /// <summary>Null for a connection that ends, or whose server stops, before it says anything.</summary>
+    /// <summary>Returns null if the connection closes or the server stops before the protocol is known.</summary>
     private static async Task<bool?> IsHttp2Async(ConnectionContext connection)
     {
         var stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? CancellationToken.None;
@@ -98,7 +102,10 @@ internal sealed class PlainConnections : IConnectionListenerFactory, IConnection
 
     private static bool BeginsWithHttp2(ReadOnlySequence<byte> bytes) => new SequenceReader<byte>(bytes).IsNext(Http2);
 
-    /// <summary>The same connection for the other server, which ends it without closing what the first one still holds.</summary>
+    /// <summary>
+    /// Wraps a connection for the second server. Disposing it does not close the underlying connection, which the first server
+    /// still owns.
+    /// </summary>
     private sealed class HandedConnection(ConnectionContext inner) : ConnectionContext
     {
         private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);

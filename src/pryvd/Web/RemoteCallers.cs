@@ -9,14 +9,17 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Web;
 
-/// <summary>What lets callers on other machines in: TLS, and tokens. Whoever has one may read what the dashboard shows, and change things if its line says so.</summary>
+/// <summary>
+/// TLS and token authentication for callers on other machines. Any token can read what the dashboard shows, and an 'operate'
+/// token can also make changes.
+/// </summary>
 internal sealed class RemoteCallers
 {
     private const UnixFileMode OpenToAll = UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
 
     private const int MostBytes = 1 << 20;
 
-    /// <summary>Nobody guesses faster than this on a connection.</summary>
+    /// <summary>Delay after a wrong token, which limits the guessing rate per connection.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
     private readonly IReadOnlyList<HttpToken> _tokens;
@@ -30,20 +33,23 @@ internal sealed class RemoteCallers
 
     public SslServerAuthenticationOptions Tls { get; }
 
-    /// <summary>When the certificate ends.</summary>
+    /// <summary>When the certificate expires.</summary>
     public DateTimeOffset Until => Tls.ServerCertificateContext!.TargetCertificate.NotAfter;
 
-    /// <summary>Null where the settings name neither.</summary>
+    /// <summary>Returns null if no certificate and token file are configured.</summary>
     /// <exception cref="StartupException">A file cannot be used; the message says why.</exception>
     public static RemoteCallers? Of(DaemonOptions options, Serilog.ILogger log) =>
         options is { HttpCertificate: { } certificate, HttpTokenFile: { } tokens } ? new RemoteCallers(ReadCertificate(certificate), ReadTokens(tokens), log) : null;
 
-    /// <summary>All that would keep the daemon from starting with these files.</summary>
+    /// <summary>Returns the errors in these files that would prevent the daemon from starting.</summary>
     public static IReadOnlyList<ConfigProblem> Faults(DaemonOptions options) => options is { HttpCertificate: { } certificate, HttpTokenFile: { } tokens }
         ? [.. Fault("http_certificate", () => ReadCertificate(certificate)), .. Fault("http_token_file", () => ReadTokens(tokens))]
         : [];
 
-    /// <summary>Takes a token as a bearer's, or as the password that a browser asks for; the request then says whose it is.</summary>
+    /// <summary>
+    /// Accepts a bearer token, or a token given as the Basic password by a browser. On success, the caller's identity is attached
+    /// to the request.
+    /// </summary>
     public async ValueTask<bool> AdmitsAsync(HttpContext http)
     {
         if (TokenOf(http.Request.Headers.Authorization.ToString()) is not { } token)
@@ -58,7 +64,7 @@ internal sealed class RemoteCallers
             return true;
         }
 
-        _log.Security("A caller at {Address} was refused: there is no such token", $"{http.Connection.RemoteIpAddress}");
+        _log.Security("A caller at {Address} was refused: unknown token", $"{http.Connection.RemoteIpAddress}");
         await Task.Delay(Pause, http.RequestAborted).ConfigureAwait(false);
         return false;
     }
@@ -82,7 +88,7 @@ internal sealed class RemoteCallers
     private static SslStreamCertificateContext ReadCertificate(string path) => Reading(path, () =>
     {
         RequirePrivate(path);
-        var text = BoundedFile.ReadText(path, MostBytes) ?? throw new StartupException($"{path} has more than {MostBytes} bytes, the most that is read. It needs a certificate, its key and the certificates between it and the authority, as PEM.");
+        var text = BoundedFile.ReadText(path, MostBytes) ?? throw new StartupException($"{path} exceeds the limit of {MostBytes} bytes. It must contain a certificate, its key and any intermediate certificates, as PEM.");
         var chain = new X509Certificate2Collection();
         chain.ImportFromPem(text);
         return SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(text, text), chain, offline: true);
@@ -111,7 +117,7 @@ internal sealed class RemoteCallers
     {
         if ((File.GetUnixFileMode(path) & OpenToAll) != 0)
         {
-            throw new StartupException($"{path} can be read or changed by everybody on this machine. 'chmod 600 {path}' closes it.");
+            throw new StartupException($"{path} can be read or changed by all users of this machine. Fix this with 'chmod 600 {path}'.");
         }
     }
 

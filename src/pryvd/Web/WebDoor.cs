@@ -5,14 +5,16 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Web;
 
-/// <summary>Every HTTP request: a page file, a method of the API, metrics, or a refusal that says why.</summary>
+/// <summary>Routes each HTTP request to a dashboard file, an API method or the metrics, or rejects it with a reason.</summary>
 internal sealed class WebDoor(JsonApi api, NodeMetrics metrics, RemoteCallers? callers)
 {
     private const string ApiPath = "/v1";
     private const string MetricsPath = "/metrics";
     private const string DescriptionPath = "/openapi.json";
 
-    /// <summary>The page takes everything from here and runs only its own scripts, whatever text gets into it.</summary>
+    /// <summary>
+    /// The page may load resources only from this server and run only its own scripts, even if text is injected into it.
+    /// </summary>
     private const string PagePolicy =
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
@@ -23,7 +25,7 @@ internal sealed class WebDoor(JsonApi api, NodeMetrics metrics, RemoteCallers? c
         if (http.Request.IsHttps && !await callers!.AdmitsAsync(http).ConfigureAwait(false))
         {
             http.Response.Headers.WWWAuthenticate = "Basic realm=\"pryvd\"";
-            await JsonErrors.WriteAsync(http, new Status(StatusCode.Unauthenticated, "This needs a token: 'Authorization: Bearer TOKEN', or as the password with any name.")).ConfigureAwait(false);
+            await JsonErrors.WriteAsync(http, new Status(StatusCode.Unauthenticated, "A token is required: send 'Authorization: Bearer TOKEN', or use it as the password with any user name.")).ConfigureAwait(false);
         }
         else if (Visitors.Refusal(http.Request) is { } reason)
         {

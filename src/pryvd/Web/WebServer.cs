@@ -12,17 +12,20 @@ using Pryvd.Rpc;
 namespace Pryvd.Web;
 
 /// <summary>
-/// The dashboard and the API as JSON, over HTTP/1.1: on the local socket and, where the node's settings say so, on a port for this machine.
-/// Without that port it starts with the first request, so that a node that nobody asks this way does without it.
+/// Serves the dashboard and the JSON API over HTTP/1.1, on the local socket and on a TCP port if one is configured. Without a
+/// port it starts at the first request, so nodes that do not use it pay nothing for it.
 /// </summary>
 internal sealed class WebServer : IAsyncDisposable
 {
     public const int MaxBodyBytes = 8 * 1024 * 1024;
 
-    /// <summary>On each door; when all are there, the longest idle gives way. It is less than the watches that a node serves, so that the open port cannot take them all.</summary>
+    /// <summary>
+    /// Limit per listener. At the limit, the connection that has been idle longest is closed. It is below the node's limit on
+    /// watches, so that the TCP port cannot use them all.
+    /// </summary>
     private const int MaxConnections = 128;
 
-    /// <summary>A reader that takes nothing for so long is cut off.</summary>
+    /// <summary>A client that reads nothing for the grace period is disconnected.</summary>
     private static readonly MinDataRate SlowestReader = new(bytesPerSecond: 1, gracePeriod: TimeSpan.FromSeconds(60));
 
     private static readonly TimeSpan HandshakePatience = TimeSpan.FromSeconds(10);
@@ -31,12 +34,11 @@ internal sealed class WebServer : IAsyncDisposable
 
     private WebServer(Func<Task<WebApplication>> start) => _app = new Lazy<Task<WebApplication>>(start);
 
-    /// <param name="connections">Those that came to the local socket.</param>
-    /// <param name="grpc">The server of the local socket, whose services answer here, too.</param>
-    /// <param name="metrics">Those of this node.</param>
-    /// <param name="port">Null for the local socket alone.</param>
-    /// <param name="log">For what the server says.</param>
-    /// <param name="callers">Lets other machines in; null where the port is for this one.</param>
+    /// <summary>Creates the server, and starts it right away if it has a port.</summary>
+    /// <param name="connections">The HTTP/1.1 connections from the local socket.</param>
+    /// <param name="grpc">The local socket's gRPC server, whose services are also exposed here.</param>
+    /// <param name="port">Null to serve only the local socket.</param>
+    /// <param name="callers">Authenticates callers on other machines; null if the port is local only.</param>
     /// <exception cref="StartupException">The port cannot be bound.</exception>
     public static async Task<WebServer> StartAsync(PlainConnections connections, WebApplication grpc, NodeMetrics metrics, IPEndPoint? port, Serilog.ILogger log, RemoteCallers? callers = null)
     {
@@ -45,7 +47,7 @@ internal sealed class WebServer : IAsyncDisposable
         if (port is not null)
         {
             await server._app.Value.ConfigureAwait(false);
-            log.Information(callers is null ? "The dashboard is at http://{Address}/ for everybody on this machine" : "The dashboard is at https://{Address}/ for everybody with a token", port);
+            log.Information(callers is null ? "The dashboard is at http://{Address}/ for all users of this machine" : "The dashboard is at https://{Address}/ for callers with a token", port);
         }
 
         return server;
@@ -60,7 +62,7 @@ internal sealed class WebServer : IAsyncDisposable
         var places = new ConnectionPlaces(MaxConnections);
         listen.Use(next => async connection =>
         {
-            using var place = places.Take(() => connection.Abort(new ConnectionAbortedException("A new connection needed the place of this idle one.")));
+            using var place = places.Take(() => connection.Abort(new ConnectionAbortedException("This idle connection was closed to admit a new one.")));
             if (place is not null)
             {
                 connection.Features.Set(place);

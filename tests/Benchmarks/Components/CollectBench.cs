@@ -2,7 +2,7 @@ using Pryv.V1;
 
 namespace Benchmarks.Components;
 
-/// <summary>From a line that an instance writes until a search on another node finds it (V3).</summary>
+/// <summary>Measures the time from an instance writing a log line until a search on another node finds the line (V3).</summary>
 internal sealed class CollectBench(BenchOptions options, TextWriter output)
 {
     private const int Times = 40;
@@ -27,7 +27,7 @@ internal sealed class CollectBench(BenchOptions options, TextWriter output)
         output.WriteLine($"From a line of an instance to a search on another node that finds it, three nodes on one machine: {Spread.Of(times)}");
     }
 
-    /// <summary>When the newest line was written, once that is another one.</summary>
+    /// <summary>Waits for a newer log line and returns its timestamp.</summary>
     private static async Task<long> NextAsync(NodeProcess node, long formerMs, CancellationToken stop)
     {
         var newest = 0L;

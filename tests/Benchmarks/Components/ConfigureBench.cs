@@ -4,7 +4,7 @@ using Pryv.V1;
 
 namespace Benchmarks.Components;
 
-/// <summary>From a variable that is set on one node to the file on the last of three nodes that is made from it (R6).</summary>
+/// <summary>Measures the time from setting a variable until a file that uses it is rendered on all three nodes (R6).</summary>
 internal sealed class ConfigureBench(BenchOptions options, TextWriter output)
 {
     private const int Times = 50;

@@ -6,8 +6,8 @@ using Pryv.V1;
 namespace Benchmarks.Components;
 
 /// <summary>
-/// From the death of a node to its instance healthy on another one, as a node that lives tells whoever watches it (H2): three real daemons,
-/// one leased instance, all processes of its node killed or stopped at once.
+/// Measures the time from a node's death until a watch on a surviving node reports its instance as healthy on another node (H2).
+/// Uses three real daemons and one leased instance. All processes of the instance's node are killed or suspended at once.
 /// </summary>
 internal sealed class FailoverBench(BenchOptions options, TextWriter output)
 {
@@ -111,7 +111,10 @@ internal sealed class FailoverBench(BenchOptions options, TextWriter output)
         return holder!;
     }
 
-    /// <summary>The holder leads, or does not, for longer than its dead timeout: a new leader listens that long first.</summary>
+    /// <summary>
+    /// Moves leadership to or away from the instance's node. After a transfer, waits longer than the dead timeout, because a new
+    /// leader waits that long before it declares a node dead.
+    /// </summary>
     private static async Task LeadershipAsync(Nodes nodes, NodeProcess holder, bool leads, CancellationToken stop)
     {
         var isMoved = false;
@@ -131,7 +134,7 @@ internal sealed class FailoverBench(BenchOptions options, TextWriter output)
             }
             catch (BenchException)
             {
-                // Nobody leads just now, or it changes: look again.
+                // There is no leader, or leadership is changing. Retry.
             }
 
             return false;

@@ -5,7 +5,9 @@ using Pryv.V1;
 
 namespace Benchmarks.Components;
 
-/// <summary>Fifty real daemons on this machine: what they take of it, and how soon a dead one is noticed (G3, H2).</summary>
+/// <summary>
+/// Measures the resource usage of fifty real daemons on this machine, and the time to detect a dead node (G3, H2).
+/// </summary>
 internal sealed class FiftyBench(BenchOptions options, TextWriter output)
 {
     private const int Count = 50;
@@ -20,7 +22,7 @@ internal sealed class FiftyBench(BenchOptions options, TextWriter output)
         output.WriteLine($"  formed, joined one after the other, in {Stopwatch.GetElapsedTime(began).TotalSeconds:F0} s");
         await Task.Delay(Calm, stop);
         output.WriteLine($"  memory of all: {nodes.All.Sum(node => node.ProportionalMegabytes()) / 1000:F2} GB (shared pages once); resident of each: {Median.Of(nodes.All.Select(node => node.Daemon.ResidentMegabytes())):F0} MB (aim: 4 GB of all)");
-        output.WriteLine($"  processor of all while nobody asks for anything: {await ProcessorAsync(nodes, stop):F0} % of one core");
+        output.WriteLine($"  total CPU while idle: {await ProcessorAsync(nodes, stop):F0} % of one core");
         var (unreachable, dead) = await NoticedAsync(nodes, stop);
         output.WriteLine($"  a killed node is called unreachable after {Spread.Of(unreachable)}");
         output.WriteLine($"  and dead, at a dead timeout of 5 s, after {Spread.Of(dead)}");

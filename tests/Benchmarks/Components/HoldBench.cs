@@ -5,7 +5,10 @@ using Pryv.V1;
 
 namespace Benchmarks.Components;
 
-/// <summary>For how long an instance stands still while it is saved (S5) or gets a standby (S8): 2 GB in 16 files, of which 10 MB change in a second, at random places as databases write.</summary>
+/// <summary>
+/// Measures how long an instance is paused for a backup (S5) or a standby sync (S8). The instance has 2 GB in 16 files and writes
+/// 10 MB per second at random offsets, like a database.
+/// </summary>
 internal sealed partial class HoldBench(BenchOptions options, TextWriter output)
 {
     private const string Yaml = """
@@ -54,7 +57,7 @@ internal sealed partial class HoldBench(BenchOptions options, TextWriter output)
         var place = Path.Combine(options.Directory, "backups");
         await nodes.CliAsync(home, ["backup", "setup", place], stop);
 
-        // As long as it takes, where other work keeps the processors busy.
+        // Raise the pause limit, because other work may keep the CPUs busy.
         await nodes.CliAsync(home, ["var", "set", "pryvd.hold_ms=10000"], stop);
         for (var backup = 0; backup < options.Pairs; backup++)
         {
@@ -63,7 +66,7 @@ internal sealed partial class HoldBench(BenchOptions options, TextWriter output)
 
         Directory.Delete(place, recursive: true);
         var ofBackups = await HeldAsync(home, stop);
-        output.WriteLine($"Writers are held while 2 GB are saved of which 10 MB change in a second: {Spread.Of(ofBackups)}; {ofBackups.Count} times for {options.Pairs} backups");
+        output.WriteLine($"Pause for a backup of 2 GB with 10 MB/s of writes: {Spread.Of(ofBackups)}; {ofBackups.Count} times for {options.Pairs} backups");
 
         await nodes.CliAsync(home, ["var", "set", "pryvd.standby=10s"], stop);
         var note = NoteOf(nodes.All.Single(node => node != home), "writer");
@@ -75,7 +78,7 @@ internal sealed partial class HoldBench(BenchOptions options, TextWriter output)
         await QuietAsync(nodes, stop);
     }
 
-    /// <summary>What rounds cost that find nothing changed.</summary>
+    /// <summary>Measures the cost of sync rounds that find no changes.</summary>
     private async Task QuietAsync(Nodes nodes, CancellationToken stop)
     {
         var home = await StartAsync(nodes, "quiet", Quiet, stop);
@@ -93,7 +96,7 @@ internal sealed partial class HoldBench(BenchOptions options, TextWriter output)
 
     private static TimeSpan ProcessorTime(Nodes nodes) => TimeSpan.FromTicks(nodes.All.Sum(node => node.ProcessorTime().Ticks));
 
-    /// <returns>The node that has the instance, when it has written its files.</returns>
+    /// <returns>The instance's node, once the instance has written its files.</returns>
     private static async Task<NodeProcess> StartAsync(Nodes nodes, string name, string yaml, CancellationToken stop)
     {
         await ApplyAsync(nodes.All[0], yaml, stop);
@@ -105,7 +108,7 @@ internal sealed partial class HoldBench(BenchOptions options, TextWriter output)
     private static async Task ApplyAsync(NodeProcess node, string yaml, CancellationToken stop) => await new Pryv.V1.Components.ComponentsClient(node.Channel).ApplyComponentsAsync(
         new ApplyComponentsRequest { Files = { new ComponentFile { Name = "bench.yaml", Yaml = yaml } } }, deadline: DateTime.UtcNow.AddSeconds(10), cancellationToken: stop);
 
-    /// <summary>The file that says which copy is whole. Each round writes it anew.</summary>
+    /// <summary>Path of the file that names the complete standby copy. Each sync round rewrites the file.</summary>
     private static string NoteOf(NodeProcess keeper, string name) => Path.Combine(keeper.Data, $"homes/{name}/0.standby/whole");
 
     private static async Task RoundsAsync(string note, int count, CancellationToken stop)
@@ -113,11 +116,11 @@ internal sealed partial class HoldBench(BenchOptions options, TextWriter output)
         for (var round = 0; round < count; round++)
         {
             var last = File.GetLastWriteTimeUtc(note);
-            await Until.HoldsAsync("a round is whole", () => Task.FromResult(File.GetLastWriteTimeUtc(note) != last), Patience, stop, TimeSpan.FromMilliseconds(100));
+            await Until.HoldsAsync("a sync round is complete", () => Task.FromResult(File.GetLastWriteTimeUtc(note) != last), Patience, stop, TimeSpan.FromMilliseconds(100));
         }
     }
 
-    /// <returns>How many rounds there are within <see cref="Span"/>.</returns>
+    /// <returns>The number of sync rounds within <see cref="Span"/>.</returns>
     private static async Task<int> CountAsync(string note, CancellationToken stop)
     {
         var (rounds, last) = (0, File.GetLastWriteTimeUtc(note));
@@ -131,10 +134,10 @@ internal sealed partial class HoldBench(BenchOptions options, TextWriter output)
         return rounds;
     }
 
-    /// <returns>For how many seconds the writer stood still each time.</returns>
+    /// <returns>The duration of each pause of the writer, in seconds.</returns>
     private static async Task<List<double>> HeldAsync(NodeProcess home, CancellationToken stop) =>
         [.. Times().Matches(await File.ReadAllTextAsync(Path.Combine(home.Data, "guard/guard.log"), stop)).Select(time => int.Parse(time.Groups[1].Value, CultureInfo.InvariantCulture) / 1_000.0)];
 
-    [GeneratedRegex(@"writer/0: \d+ processes stood still for (\d+) ms")]
+    [GeneratedRegex(@"writer/0: \d+ processes were paused for (\d+) ms")]
     private static partial Regex Times();
 }

@@ -5,7 +5,7 @@ using Benchmarks.Products;
 
 namespace Benchmarks.Components;
 
-/// <summary>An ssh server of this run on the loopback, and copies through it.</summary>
+/// <summary>Runs a temporary ssh server on the loopback interface and copies directories through it with rsync.</summary>
 internal sealed class LocalSsh : IDisposable
 {
     private static readonly int Port = FreePort.At("127.0.0.1");
@@ -22,7 +22,7 @@ internal sealed class LocalSsh : IDisposable
         _server = Run("/usr/sbin/sshd", "-D", "-f", "/dev/null", "-h", $"{_folder}/key", "-o", $"Port={Port}", "-o", "ListenAddress=127.0.0.1", "-o", $"AuthorizedKeysFile={_folder}/key.pub", "-o", "StrictModes=no", "-o", "PidFile=none");
     }
 
-    /// <returns>Seconds.</returns>
+    /// <returns>The duration of the copy, in seconds.</returns>
     public async Task<double> CopyAsync(string from, CancellationToken stop)
     {
         var to = $"{_folder}/copy";
@@ -32,7 +32,7 @@ internal sealed class LocalSsh : IDisposable
         var took = Stopwatch.GetElapsedTime(began).TotalSeconds;
         Directory.Delete(to, recursive: true);
 
-        // A file that grew while it was read makes 24 or 23.
+        // rsync exits with 23 or 24 if a file grew while it was being read.
         return copy.ExitCode is 0 or 23 or 24 ? took : throw new BenchException(string.Create(CultureInfo.InvariantCulture, $"rsync over ssh ended with {copy.ExitCode}"));
     }
 
@@ -51,7 +51,7 @@ internal sealed class LocalSsh : IDisposable
         }
         catch (Win32Exception missing)
         {
-            throw new BenchException($"{program} could not be started: {missing.Message}. The move is measured beside rsync over ssh: 'apt install openssh-server rsync' brings both");
+            throw new BenchException($"{program} could not be started: {missing.Message}. The move is compared with rsync over ssh; install both with 'apt install openssh-server rsync'");
         }
     }
 }

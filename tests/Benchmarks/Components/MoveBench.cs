@@ -5,8 +5,8 @@ using Pryv.V1;
 namespace Benchmarks.Components;
 
 /// <summary>
-/// An instance that moves with its data (S1): how long a folder takes beside plain rsync over ssh on the same loopback, and for how long the instance does
-/// not run when little has changed.
+/// Measures moving an instance with its data (S1): the total time compared with plain rsync over ssh on the same loopback
+/// interface, and the instance's downtime when little data has changed.
 /// </summary>
 internal sealed class MoveBench(BenchOptions options, TextWriter output)
 {
@@ -39,7 +39,7 @@ internal sealed class MoveBench(BenchOptions options, TextWriter output)
         output.WriteLine($"The instance did not run for: {Spread.Of(gaps)}");
     }
 
-    /// <summary>The home that is in use. The node that gave it away may not have put its own aside yet.</summary>
+    /// <summary>Returns the home that is in use. The source node of a move may not have renamed its old copy yet.</summary>
     private static string? HomeOf(Nodes nodes) =>
         nodes.All.Select(node => Path.Combine(node.Data, "homes", "data", "0")).Where(Directory.Exists).MaxBy(home => File.GetLastWriteTimeUtc(Path.Combine(home, "beats")));
 
@@ -72,7 +72,7 @@ internal sealed class MoveBench(BenchOptions options, TextWriter output)
         }
     }
 
-    /// <summary>In seconds, between two beats of the instance that came one after the other.</summary>
+    /// <summary>Returns the longest gap between two consecutive heartbeats of the instance, in seconds.</summary>
     private static double LongestGap(string beats)
     {
         var times = File.ReadLines(beats).TakeLast(20_000).Select(line => long.Parse(line, CultureInfo.InvariantCulture) / 1e9).ToList();

@@ -9,7 +9,9 @@ using Pryv.V1;
 
 namespace Benchmarks.Components;
 
-/// <summary>One daemon, and all that runs for its node: the guard and the components, found by what their command lines and environments say.</summary>
+/// <summary>
+/// One daemon and all other processes of its node (the guard and the instances), which are found by command line and environment.
+/// </summary>
 internal sealed class NodeProcess : IAsyncDisposable
 {
     private const int Sigkill = 9;
@@ -35,14 +37,14 @@ internal sealed class NodeProcess : IAsyncDisposable
     /// <summary>host:port of the peer port.</summary>
     public string Address { get; }
 
-    /// <summary>host:port of the dashboard; empty where there is none.</summary>
+    /// <summary>host:port of the dashboard, or empty if the dashboard is off.</summary>
     public string Http { get; }
 
     public string Socket { get; }
 
     public GrpcChannel Channel { get; }
 
-    /// <summary>Its data folder.</summary>
+    /// <summary>The node's data directory.</summary>
     public string Data => _data;
 
     public Daemon Daemon => _daemon;
@@ -53,7 +55,7 @@ internal sealed class NodeProcess : IAsyncDisposable
         await Until.HoldsAsync($"the daemon of {Name} answers", AnswersAsync, Patience, stop);
     }
 
-    /// <summary>The machine loses its power: kill -9 of the daemon, the guard and all components.</summary>
+    /// <summary>Simulates a power loss: sends SIGKILL to the daemon, the guard and all instances.</summary>
     public void KillAll()
     {
         var others = Pids();
@@ -61,15 +63,15 @@ internal sealed class NodeProcess : IAsyncDisposable
         others.ForEach(pid => SendTo(pid, Sigkill));
     }
 
-    /// <summary>The machine stands still: SIGSTOP of all.</summary>
+    /// <summary>Simulates a frozen machine: sends SIGSTOP to all processes of the node.</summary>
     public void SuspendAll() => Pids().ForEach(pid => SendTo(pid, Sigstop));
 
     public void ResumeAll() => Pids().ForEach(pid => SendTo(pid, Sigcont));
 
-    /// <summary>Of all its processes, pages that several share counted in parts: megabytes (10^6 bytes).</summary>
+    /// <summary>Returns the total proportional set size (PSS) of the node's processes, in megabytes (10^6 bytes).</summary>
     public double ProportionalMegabytes() => Pids().Sum(pid => Kilobytes(pid, "Pss:")) * 1024 / 1e6;
 
-    /// <summary>Of all its processes, with what those have started that has ended.</summary>
+    /// <summary>Returns the total CPU time of the node's processes, including their exited children.</summary>
     public TimeSpan ProcessorTime()
     {
         const int ticksPerSecond = 100;

@@ -4,7 +4,7 @@ using Pryv.V1;
 
 namespace Benchmarks.Components;
 
-/// <summary>Any number of real daemons on this machine as one cluster, with what they run; all of it ends when this is disposed of.</summary>
+/// <summary>A cluster of real daemons on this machine. Disposing it kills the daemons and everything they run.</summary>
 internal sealed class Nodes : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
@@ -21,10 +21,10 @@ internal sealed class Nodes : IAsyncDisposable
 
     public IReadOnlyList<NodeProcess> All { get; }
 
-    /// <summary>Formed as an operator would: run, init, and a token and a join for each other node.</summary>
+    /// <summary>Forms the cluster as an operator would: run, init, then a token and a join for each other node.</summary>
     public static async Task<Nodes> FormAsync(string program, string directory, int count, CancellationToken stop, bool withPage = false)
     {
-        // Short: the path of a socket holds 107 bytes.
+        // Keep the path short: a Unix socket path is limited to 107 bytes.
         var folder = Path.Combine(directory, $"n{Environment.ProcessId}-{Random.Shared.Next(1_000)}");
         Directory.CreateDirectory(folder);
         var nodes = new Nodes(program, folder, count, withPage);
@@ -49,7 +49,7 @@ internal sealed class Nodes : IAsyncDisposable
 
     public Task<string> CliAsync(NodeProcess node, string[] line, CancellationToken stop) => Tool.RunAsync(_program, [.. line, "--socket", node.Socket], stop);
 
-    /// <summary>All are ready, as the first that runs sees it.</summary>
+    /// <summary>Waits until the first node sees all nodes as ready.</summary>
     public Task ReadyAsync(CancellationToken stop) => Until.HoldsAsync($"{All.Count} nodes are ready", async () =>
     {
         try

@@ -5,7 +5,10 @@ using PuppeteerSharp;
 
 namespace Benchmarks.Components;
 
-/// <summary>What ten open dashboards and a scrape every 15 s cost a leader, in turns with and without them, and how soon a page shows a change.</summary>
+/// <summary>
+/// Measures the leader's CPU usage with and without ten open dashboards and a scrape every 15 s, and the time until a dashboard
+/// shows a change.
+/// </summary>
 internal sealed class PageBench(NodeProcess leader, TextWriter output)
 {
     private const string Browser = "/usr/bin/chromium";
@@ -21,7 +24,7 @@ internal sealed class PageBench(NodeProcess leader, TextWriter output)
     {
         if (!File.Exists(Browser))
         {
-            output.WriteLine($"  no figures of the dashboard: there is no {Browser}, which tests/install-clients.sh installs");
+            output.WriteLine($"  dashboard not measured: {Browser} is missing; tests/install-clients.sh installs it");
             return;
         }
 
@@ -44,7 +47,7 @@ internal sealed class PageBench(NodeProcess leader, TextWriter output)
             await Task.WhenAll(pages.Select(page => page.CloseAsync()));
             if (await Nodes.LeaderAsync(leader) != leader.Name)
             {
-                output.WriteLine("  no figures of the dashboard: the leadership moved meanwhile, so they would be those of a follower");
+                output.WriteLine("  dashboard not measured: the leader changed during the measurement");
                 return;
             }
         }
@@ -61,7 +64,7 @@ internal sealed class PageBench(NodeProcess leader, TextWriter output)
         return page;
     }
 
-    /// <summary>Processor time of the leader, in per cent of one core.</summary>
+    /// <summary>Returns the leader's CPU usage, in percent of one core.</summary>
     private async Task<double> CostAsync(CancellationToken stop)
     {
         await Task.Delay(Settling, stop);

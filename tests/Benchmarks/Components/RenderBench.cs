@@ -10,8 +10,8 @@ using Pryvd.Model.Components;
 namespace Benchmarks.Components;
 
 /// <summary>
-/// What it takes to make the files of 10,000 instances anew after one variable has changed (R6), as if one node had them all. In a cluster each node
-/// makes those of its own instances, and the leader none of the others'.
+/// Measures the time to render the files of 10,000 instances again after one variable changes (R6), as if one node ran them all.
+/// In a real cluster each node, including the leader, renders only the files of its own instances.
 /// </summary>
 internal static class RenderBench
 {
@@ -35,11 +35,11 @@ internal static class RenderBench
                 await new Reading(order, facts, secrets).RenderAsync(File, stop);
             }
 
-            // The first round compiles.
+            // The first round includes JIT compilation and is not counted.
             times.AddRange(round == 0 ? [] : [Stopwatch.GetElapsedTime(began).TotalSeconds]);
         }
 
-        output.WriteLine($"The files of {orders.Count} instances, made anew for one variable by one node, without writing them: {Spread.Of(times)}");
+        output.WriteLine($"Rendering the files of {orders.Count} instances on one node after one variable changed, without writing them: {Spread.Of(times)}");
     }
 
     private static AgentSelf Self(ClusterState state)

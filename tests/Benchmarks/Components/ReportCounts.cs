@@ -1,6 +1,6 @@
 namespace Benchmarks.Components;
 
-/// <summary>Reports that were answered, and the bytes of both ways before encryption.</summary>
+/// <summary>Counts answered and rejected reports, and the bytes in both directions before encryption.</summary>
 internal sealed class ReportCounts
 {
     private long _answered;
@@ -8,13 +8,13 @@ internal sealed class ReportCounts
     private long _bytes;
     private volatile string _refusal = "";
 
-    /// <summary>Why the last one that was refused was.</summary>
+    /// <summary>The reason for the most recent rejection.</summary>
     public string Refusal => _refusal;
 
     public (long Answered, long Refused, long Bytes) Now => (Interlocked.Read(ref _answered), Interlocked.Read(ref _refused), Interlocked.Read(ref _bytes));
 
-    /// <param name="bytes">Of the report and its answer.</param>
-    /// <param name="refusal">Empty when it was answered.</param>
+    /// <param name="bytes">Combined size of the report and its reply.</param>
+    /// <param name="refusal">Empty if the report was accepted.</param>
     public void Add(int bytes, string refusal)
     {
         Interlocked.Increment(ref refusal.Length == 0 ? ref _answered : ref _refused);

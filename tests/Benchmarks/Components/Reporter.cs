@@ -12,8 +12,8 @@ using Pryvd.Rpc;
 namespace Benchmarks.Components;
 
 /// <summary>
-/// A node without a machine: admitted by a token of its own, with a certificate and a connection of its own, it says to the leader what an agent
-/// with healthy instances says, as often as the leader asks for it.
+/// A simulated node with its own join token, certificate and connection. It sends the leader the reports of an agent with healthy
+/// instances, at the interval that the leader requests.
 /// </summary>
 internal sealed class Reporter : IAsyncDisposable
 {
@@ -38,8 +38,8 @@ internal sealed class Reporter : IAsyncDisposable
         _forwarding = new ForwardLinks(_channels);
     }
 
-    /// <summary>An instance that it was given.</summary>
-    /// <param name="IsSaid">It is recorded as healthy.</param>
+    /// <summary>An instance that is assigned to this node.</summary>
+    /// <param name="IsSaid">True if the cluster has recorded the instance as healthy.</param>
     public sealed record Held(string Component, int Ordinal, long Generation, bool IsSaid);
 
     public string Name { get; }
@@ -73,7 +73,7 @@ internal sealed class Reporter : IAsyncDisposable
 
     public void Hold(IReadOnlyList<Held> held) => Volatile.Write(ref _held, held);
 
-    /// <summary>Reports until it is stopped; the first report comes somewhere within the first interval.</summary>
+    /// <summary>Sends reports until cancelled. The first report is sent at some point within the first interval.</summary>
     public async Task RunAsync(double phase, CancellationToken stop)
     {
         await Task.Delay(TimeSpan.FromSeconds(phase), stop);
@@ -83,7 +83,7 @@ internal sealed class Reporter : IAsyncDisposable
         }
     }
 
-    /// <summary>Until the member says that it does not lead.</summary>
+    /// <summary>Sends reports to a member until the member replies that it is not the leader.</summary>
     private async Task ReportToAsync(PeerAt member, CancellationToken stop)
     {
         for (var isAnswered = true; isAnswered;)
@@ -113,7 +113,7 @@ internal sealed class Reporter : IAsyncDisposable
         }
         catch (Exception lost) when (lost is RpcException or TimeoutException && !stop.IsCancellationRequested)
         {
-            // A busy machine; an agent tries again, too.
+            // The machine is busy. Retry, as a real agent does.
             _counts.Add(0, lost.Message);
             return true;
         }

@@ -5,8 +5,9 @@ using Pryv.V1;
 namespace Benchmarks.Components;
 
 /// <summary>
-/// What a leader has to do in a cluster of a thousand nodes: three real daemons, and a thousand nodes that this process speaks for, each with a certificate
-/// and a connection of its own, reporting at the default interval; then ten thousand leased instances are placed on them.
+/// Measures the leader's load in a cluster of a thousand nodes. There are three real daemons, and this process simulates a
+/// thousand nodes, each with its own certificate and connection, that report at the default interval. Ten thousand leased
+/// instances are then placed on them.
 /// </summary>
 internal sealed class ReportsBench(BenchOptions options, TextWriter output)
 {
@@ -34,7 +35,7 @@ internal sealed class ReportsBench(BenchOptions options, TextWriter output)
             await CostAsync($"with {Components * PerComponent:N0} leased instances", nodes, stop);
             await new PageBench(await LeaderOf(nodes), output).RunAsync(stop);
 
-            // One that ended by itself took its share of the load with it: the figures would be those of fewer.
+            // Rethrow if a reporter has failed: the results would reflect a smaller load.
             await Task.WhenAll(running.Where(reporter => reporter.IsCompleted));
             output.WriteLine($"  memory of the leader: {(await LeaderOf(nodes)).Daemon.ResidentMegabytes():F0} MB");
         }
@@ -115,7 +116,9 @@ internal sealed class ReportsBench(BenchOptions options, TextWriter output)
         output.WriteLine($"  and all recorded as healthy after {Stopwatch.GetElapsedTime(began, healthy).TotalSeconds:F2} s");
     }
 
-    /// <summary>Tells each node what it holds, until all instances are placed, and until all are healthy.</summary>
+    /// <summary>
+    /// Passes assignments on to the simulated nodes. Returns the times when all instances were placed and when all were healthy.
+    /// </summary>
     private static async Task<(long Placed, long Healthy)> FollowAsync(IAsyncStreamReader<InstanceChange> changes, List<Reporter> reporters, CancellationToken stop)
     {
         var byName = reporters.ToDictionary(reporter => reporter.Name);

@@ -9,7 +9,10 @@ using Pryvd.Metrics.Statsd;
 
 namespace Benchmarks.Components;
 
-/// <summary>What one request for metrics costs a node of a cluster with 1,000 nodes and 10,000 instances, and what DNS costs after each change.</summary>
+/// <summary>
+/// Measures the cost of one metrics request, and of rebuilding the DNS table after a change, in a cluster with 1,000 nodes and
+/// 10,000 instances.
+/// </summary>
 internal static class ScrapeBench
 {
     private const int Nodes = 1_000;
@@ -21,7 +24,7 @@ internal static class ScrapeBench
         var source = new Source(null!, null, new InstanceCounts(), new StatsdSeries()) { State = state };
         var addresses = state.Nodes.Living.Select(node => node.Host).Distinct().ToDictionary(host => host, _ => new[] { IPAddress.Loopback });
         Write(output, "Metrics of the cluster as Prometheus text", () => PrometheusText.Of(Definitions.OfCluster.Select(definition => definition.At(source)), []).Length);
-        Write(output, "The table of host names, made anew", () => new NameTable(state, addresses, (_, _) => null).ZoneOf("") is null ? 0 : 1);
+        Write(output, "Rebuilding the table of host names", () => new NameTable(state, addresses, (_, _) => null).ZoneOf("") is null ? 0 : 1);
         return Task.CompletedTask;
     }
 

@@ -4,7 +4,10 @@ using Pryv.V1;
 
 namespace Benchmarks.Components;
 
-/// <summary>A million users on three nodes: time to add them, memory, look-ups a second on one node; and for how long a user that moves cannot write (S2).</summary>
+/// <summary>
+/// Measures a million users on three nodes: the time to add them, memory, lookups per second on one node, and how long a user
+/// cannot write during a move (S2).
+/// </summary>
 internal sealed class UsersBench(BenchOptions options, TextWriter output)
 {
     private const int Count = 1_000_000;
@@ -33,7 +36,9 @@ internal sealed class UsersBench(BenchOptions options, TextWriter output)
         }
     }
 
-    /// <summary>Hooks that do nothing but say when they ran: what is measured is the cluster's own part.</summary>
+    /// <summary>
+    /// Applies a component whose hooks only record when they ran, so that only the cluster's overhead is measured.
+    /// </summary>
     private static async Task ApplyAsync(Nodes nodes, string marks, CancellationToken stop)
     {
         var yaml = $$"""
@@ -69,7 +74,7 @@ internal sealed class UsersBench(BenchOptions options, TextWriter output)
                 (await new Jobs.JobsClient(nodes.All[0].Channel).ListJobsAsync(new ListJobsRequest(), deadline: DateTime.UtcNow.AddSeconds(2))).Jobs[0].State == "done", Patience, stop);
         }
 
-        output.WriteLine($"A user that moves cannot write for: {Spread.Of(times)}, beside what the component's hooks take");
+        output.WriteLine($"A user cannot write during a move for: {Spread.Of(times)}, plus the time of the component's hooks");
     }
 
     private async Task AddAsync(Nodes nodes, string file, CancellationToken stop)
@@ -104,7 +109,7 @@ internal sealed class UsersBench(BenchOptions options, TextWriter output)
         return count;
     }
 
-    /// <summary>Not in the order of their names, as people come.</summary>
+    /// <summary>Generates names in unsorted order, as real users would sign up.</summary>
     private static string Name(int number) => string.Create(CultureInfo.InvariantCulture, $"somebody.{number * 7_919L % 1_000_003:D7}@example.com");
 
     private static async Task<double> ReadAsync(string marks, string name, CancellationToken stop) =>

@@ -5,7 +5,9 @@ using EndToEnd.Harness;
 
 namespace Benchmarks.Flushing;
 
-/// <summary>strace on one running daemon and all its threads, which notes each flush; at the end it adds the table that -c makes.</summary>
+/// <summary>
+/// Runs strace on all threads of a running daemon to log each flush. On exit, strace appends its -c summary table.
+/// </summary>
 internal sealed class Strace
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -14,7 +16,7 @@ internal sealed class Strace
 
     private Strace(Process process, string file) => (_process, _file) = (process, file);
 
-    /// <summary>Returns once it watches every thread.</summary>
+    /// <summary>Returns once strace is attached to every thread.</summary>
     public static async Task<Strace> AttachAsync(Daemon daemon, string file, CancellationToken stop)
     {
         var program = Tool.Find("strace") ?? throw new BenchException("strace is not installed; as root on Debian run tests/install-etcd.sh");
@@ -27,7 +29,7 @@ internal sealed class Strace
         return new Strace(process, file);
     }
 
-    /// <summary>Lets the daemon go on alone; the lines that strace wrote.</summary>
+    /// <summary>Detaches from the daemon and returns the lines that strace wrote.</summary>
     public async Task<string[]> DetachAsync(CancellationToken stop)
     {
         await Tool.RunAsync("kill", ["-INT", _process.Id.ToString(CultureInfo.InvariantCulture)], stop);

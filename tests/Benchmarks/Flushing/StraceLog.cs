@@ -3,7 +3,9 @@ using System.Text.RegularExpressions;
 
 namespace Benchmarks.Flushing;
 
-/// <summary>Reads what strace wrote with -f -ttt -T: every flush, those that another thread's line cut in two, too.</summary>
+/// <summary>
+/// Parses the flushes in the output of strace -f -ttt -T, including calls whose line was split by another thread's line.
+/// </summary>
 internal static partial class StraceLog
 {
     public static List<Interval> Flushes(IEnumerable<string> lines)
@@ -19,7 +21,7 @@ internal static partial class StraceLog
             }
             else if (match.Groups["resumed"].Success)
             {
-                // Its line is stamped at the end of the call. A call that began before strace came is of no use.
+                // A "resumed" line has the end time of the call. Calls that started before strace attached are ignored.
                 flushes.AddRange(unfinished.Remove(thread, out var began) ? [new Interval(began, time)] : []);
             }
             else

@@ -5,12 +5,15 @@ using Benchmarks.Scenarios;
 namespace Benchmarks.Load;
 
 /// <summary>
-/// Several builds under the same load in short turns, each with a cluster that stays: the machine drifts more within a minute than most
-/// changes are worth, and fresh clusters would spend most of the time on their compiler.
+/// Compares several builds under the same load in short alternating rounds. Each build keeps its cluster: machine performance
+/// drifts more within a minute than most changes affect it, and fresh clusters would spend most of the time on JIT compilation.
 /// </summary>
 internal sealed class BuildsBench(BenchOptions options, IReadOnlyList<string> programs, int clients, bool reads, TextWriter output)
 {
-    /// <summary>Of a turn, not counted: what the one before has left to do (rows, snapshots, checkpoints) ends meanwhile.</summary>
+    /// <summary>
+    /// Unmeasured time at the start of a round, in which the previous round's background work (rows, snapshots, checkpoints)
+    /// finishes.
+    /// </summary>
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(2);
 
     public async Task RunAsync(CancellationToken stop)
@@ -30,7 +33,8 @@ internal sealed class BuildsBench(BenchOptions options, IReadOnlyList<string> pr
 
             for (var pair = 1; pair <= options.Pairs; pair++)
             {
-                // Whoever always came after the same one paid for what that one leaves to do: the same build twice differed by a fifth.
+                // Alternate the order. With a fixed order, a build paid for its predecessor's background work, and two identical
+                // builds differed by 20%.
                 foreach (var rival in pair % 2 == 1 ? rivals : Enumerable.Reverse(rivals))
                 {
                     await rival.TurnAsync(Settling, options.Span, stop);
@@ -73,7 +77,7 @@ internal sealed class BuildsBench(BenchOptions options, IReadOnlyList<string> pr
         }
     }
 
-    /// <summary>A build, its cluster, and what its turns came to.</summary>
+    /// <summary>A build, its cluster and the results of its rounds.</summary>
     private sealed class Rival(string name, Cluster cluster, IReadOnlyList<ClientWork> clients) : IAsyncDisposable
     {
         private readonly List<(double Rate, double P99, double Cost)> _turns = [];
@@ -97,7 +101,7 @@ internal sealed class BuildsBench(BenchOptions options, IReadOnlyList<string> pr
 
         private double MedianOf(Func<(double Rate, double P99, double Cost), double> figure) => Median.Of(_turns.Select(figure));
 
-        /// <summary>The geometric mean of the turns' ratios, and how far off it may be: its standard error.</summary>
+        /// <summary>Formats the geometric mean of the per-round ratios and its standard error.</summary>
         private string Ratio(Rival first, Func<(double Rate, double P99, double Cost), double> figure)
         {
             var logs = _turns.Zip(first._turns, (ours, theirs) => Math.Log(figure(ours) / figure(theirs))).ToArray();

@@ -6,11 +6,13 @@ using Benchmarks.Load.Polling;
 
 namespace Benchmarks.Load;
 
-/// <summary>A client that asks again as soon as it is answered. After a failure it makes a new connection, a little later.</summary>
-/// <param name="from">What ends earlier is not counted, in stopwatch ticks.</param>
-/// <param name="to">What ends later is not, either, and is the last.</param>
-/// <param name="polling">Reads all answers.</param>
-/// <param name="over">Nothing is begun any more.</param>
+/// <summary>
+/// A client that sends the next request as soon as it gets a response. After a failure it reconnects with a short delay.
+/// </summary>
+/// <param name="from">Start of the measurement, in stopwatch ticks. Requests that complete earlier are not counted.</param>
+/// <param name="to">End of the measurement. The first request that completes later is not counted and ends the loop.</param>
+/// <param name="polling">The thread that reads all responses.</param>
+/// <param name="over">Stops the client from reconnecting.</param>
 internal sealed class ClientLoop(ClientWork work, long from, long to, PollThread polling, CancellationToken over) : IPolled
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
@@ -21,7 +23,7 @@ internal sealed class ClientLoop(ClientWork work, long from, long to, PollThread
 
     public Task Ended => _ended.Task;
 
-    /// <summary>Of every operation that succeeded, in stopwatch ticks.</summary>
+    /// <summary>The latency of every successful operation, in stopwatch ticks.</summary>
     public List<long> Latencies { get; } = new(1 << 14);
 
     public int Errors { get; private set; }
@@ -44,7 +46,7 @@ internal sealed class ClientLoop(ClientWork work, long from, long to, PollThread
             return;
         }
 
-        // From here on it belongs to the thread that polls.
+        // From here on, only the polling thread uses this object.
         polling.Add(this);
     }
 
@@ -80,7 +82,7 @@ internal sealed class ClientLoop(ClientWork work, long from, long to, PollThread
         Begin();
     }
 
-    /// <summary>False when that was the last.</summary>
+    /// <summary>Returns false if this was the last response.</summary>
     private bool Take(ReadOnlySpan<byte> answer)
     {
         var now = Stopwatch.GetTimestamp();

@@ -2,7 +2,7 @@ using Benchmarks.Products;
 
 namespace Benchmarks.Load;
 
-/// <summary>Clients spread evenly over members, each with keys of its own.</summary>
+/// <summary>Clients spread evenly over the members, each with its own keys.</summary>
 internal sealed class Clients
 {
     private const int KeysEach = 50;
@@ -21,7 +21,7 @@ internal sealed class Clients
     public IReadOnlyList<ClientWork> Writes =>
         [.. _stores.Zip(_keys, (store, keys) => new ClientWork(store.Address, [.. keys.Select(store.Put)], _ => { }))];
 
-    /// <summary>For after <see cref="FillAsync"/>.</summary>
+    /// <summary>Requires a previous call to <see cref="FillAsync"/>.</summary>
     public IReadOnlyList<ClientWork> Reads =>
         [.. _stores.Zip(_keys, (store, keys) => new ClientWork(store.Address, [.. keys.Select(store.Get)], answer => Check(store.ValueBytes(answer))))];
 

@@ -4,16 +4,17 @@ using Benchmarks.Load.Polling;
 namespace Benchmarks.Load;
 
 /// <summary>
-/// Clients that each begin an operation as soon as their last one has ended. So a slow server is asked less: the latencies are
-/// those of a server under as much load as it takes, not those under a given rate.
+/// A closed-loop load: each client starts an operation as soon as its previous one completes. A slow server therefore gets fewer
+/// requests, and the latencies are those of a saturated server, not those at a fixed rate.
 /// </summary>
-/// <remarks>One thread does it all: a thread for each client cost a switch, and a wake-up, for every answer.</remarks>
+/// <remarks>One thread serves all clients, because a thread per client cost a context switch and a wake-up for every
+/// response.</remarks>
 internal sealed class ClosedLoop(TimeSpan warmUp, TimeSpan span)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    /// <exception cref="BenchException">None succeeded, or an answer was wrong.</exception>
-    /// <exception cref="TimeoutException">Some were not answered at all.</exception>
+    /// <exception cref="BenchException">No operation succeeded, or a response was wrong.</exception>
+    /// <exception cref="TimeoutException">Some requests were never answered.</exception>
     public async Task<LoadResult> RunAsync(IEnumerable<ClientWork> clients, CancellationToken stop)
     {
         var wrong = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

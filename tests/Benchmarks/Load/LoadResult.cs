@@ -2,8 +2,9 @@ using System.Diagnostics;
 
 namespace Benchmarks.Load;
 
-/// <summary>What was counted in the time that counts.</summary>
-/// <param name="Latencies">Of every operation that succeeded, in stopwatch ticks, in rising order: all of them, no buckets.</param>
+/// <summary>The results of the measured part of a load.</summary>
+/// <param name="Latencies">The latency of every successful operation, in stopwatch ticks, sorted ascending and not
+/// bucketed.</param>
 internal sealed record LoadResult(TimeSpan Span, long[] Latencies, int Errors)
 {
     public double PerSecond => Latencies.Length / Span.TotalSeconds;

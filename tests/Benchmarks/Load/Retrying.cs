@@ -4,14 +4,16 @@ using Grpc.Core;
 
 namespace Benchmarks.Load;
 
-/// <summary>A client that keeps trying: a new attempt every few milliseconds, at one member after the other, until one is acknowledged.</summary>
+/// <summary>
+/// A client that starts a new attempt every few milliseconds, rotating through the members, until one attempt is acknowledged.
+/// </summary>
 internal static class Retrying
 {
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan AttemptPatience = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    /// <summary>Milliseconds from <paramref name="since"/> to the first success of an attempt that begins now or later.</summary>
+    /// <summary>Returns the milliseconds from <paramref name="since"/> to the first successful attempt.</summary>
     public static async Task<double> FirstAsync(long since, IReadOnlyList<IStore> stores, Func<IStore, TimeSpan, Task> attempt, CancellationToken stop)
     {
         var first = new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -34,7 +36,7 @@ internal static class Retrying
         return took;
     }
 
-    /// <returns>Why it failed; another attempt is on its way.</returns>
+    /// <returns>The error, or null if the attempt succeeded.</returns>
     private static async Task<RpcException?> TryAsync(Task attempt, TaskCompletionSource<long> first)
     {
         try

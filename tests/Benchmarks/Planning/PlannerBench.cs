@@ -9,8 +9,11 @@ using Pryvd.Planning;
 
 namespace Benchmarks.Planning;
 
-/// <summary>How long one plan takes as a cluster grows, ten instances to a node: all to be placed, nothing to do, a tenth of the nodes dead, a rack of
-/// a hundred dead, one more of each component where there is no room; and how long the check of the first plan takes.</summary>
+/// <summary>
+/// Measures planning time as a cluster grows, with ten instances per node. The cases are: place everything, nothing to do, a
+/// tenth of the nodes dead, a rack of a hundred nodes dead, and one more instance of each component with no capacity left. Also
+/// measures checking the first plan.
+/// </summary>
 internal static class PlannerBench
 {
     private const int Rounds = 5;
@@ -67,7 +70,7 @@ internal static class PlannerBench
         return (plan, times.Order().ElementAt(Rounds / 2));
     }
 
-    /// <summary>Each component wants one more than there is room for: each new instance takes all of a node.</summary>
+    /// <summary>Adds one instance to each component and makes it need a whole node, so that it cannot be placed.</summary>
     private static ClusterState Grown(ClusterState state)
     {
         var components = state.Running.Components.ToImmutableSortedDictionary(
@@ -75,7 +78,7 @@ internal static class PlannerBench
         return state with { Running = state.Running with { Components = components } };
     }
 
-    /// <summary>All nodes have just reported, and no lease is left from before.</summary>
+    /// <summary>Builds an input in which all nodes have just reported and no earlier lease remains.</summary>
     private static PlanInput Input(ClusterState state)
     {
         var now = TimeSpan.FromHours(1);

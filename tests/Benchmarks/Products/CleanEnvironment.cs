@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace Benchmarks.Products;
 
-/// <summary>Both products run with their defaults: nothing of this environment configures them.</summary>
+/// <summary>Removes the environment variables that configure pryvd or etcd, so that both run with their defaults.</summary>
 internal static class CleanEnvironment
 {
     private static readonly string[] Prefixes = ["PRYVD_", "ETCD_"];
@@ -15,7 +15,7 @@ internal static class CleanEnvironment
             start.Environment.Remove(name);
         }
 
-        // The runtime may be one that is not installed for the whole machine.
+        // The .NET runtime may not be installed system-wide.
         start.Environment["DOTNET_ROOT"] = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../.."));
     }
 }

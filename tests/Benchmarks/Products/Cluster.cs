@@ -3,7 +3,7 @@ using Pryvd.Rpc;
 
 namespace Benchmarks.Products;
 
-/// <summary>Three members of one product with data of their own, until it is disposed of.</summary>
+/// <summary>A three-member cluster of one product with its own data directory.</summary>
 internal sealed class Cluster(string product, string folder, IReadOnlyList<Member> members) : IAsyncDisposable
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -12,7 +12,7 @@ internal sealed class Cluster(string product, string folder, IReadOnlyList<Membe
 
     public string Product { get; } = product;
 
-    /// <summary>What the cluster keeps; gone when it is disposed of.</summary>
+    /// <summary>The cluster's data directory. It is deleted on disposal.</summary>
     public string Folder { get; } = folder;
 
     public IReadOnlyList<Member> Members { get; } = members;
@@ -25,7 +25,7 @@ internal sealed class Cluster(string product, string folder, IReadOnlyList<Membe
         }
     }
 
-    /// <summary>All three agree on a leader, vote, and serve linearizable reads.</summary>
+    /// <summary>Waits until all three members agree on a leader, are voters and serve linearizable reads.</summary>
     public Task WholeAsync(CancellationToken stop) => Until.HoldsAsync($"three members of {Product} follow one leader", async () =>
     {
         var views = await ViewsAsync();
@@ -51,7 +51,7 @@ internal sealed class Cluster(string product, string folder, IReadOnlyList<Membe
 
     public Task<MemberView?[]> ViewsAsync() => Task.WhenAll(_stores.Select(s => s.TryViewAsync()));
 
-    /// <summary>Processor time that all three use within a span that begins after a delay.</summary>
+    /// <summary>Returns the total CPU time of all three members during a period that starts after a delay.</summary>
     public async Task<TimeSpan> ProcessorTimeAsync(TimeSpan delay, TimeSpan span, CancellationToken stop)
     {
         await Task.Delay(delay, stop);
@@ -60,7 +60,7 @@ internal sealed class Cluster(string product, string folder, IReadOnlyList<Membe
         return ProcessorTime() - before;
     }
 
-    /// <exception cref="BenchException">A member has ended by itself.</exception>
+    /// <exception cref="BenchException">A member has exited unexpectedly.</exception>
     public void MustRun()
     {
         foreach (var member in Members)

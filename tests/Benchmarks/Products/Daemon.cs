@@ -6,7 +6,10 @@ using EndToEnd.Harness;
 
 namespace Benchmarks.Products;
 
-/// <summary>A member's process over all its restarts. It writes to its own log file, so that reading its output costs this side nothing.</summary>
+/// <summary>
+/// A member's process, across restarts. It writes directly to a log file, so that the benchmark spends no time reading its
+/// output.
+/// </summary>
 internal sealed class Daemon(string program, IReadOnlyList<string> arguments, string logFile) : IAsyncDisposable
 {
     private const int Sigkill = 9;
@@ -27,14 +30,14 @@ internal sealed class Daemon(string program, IReadOnlyList<string> arguments, st
         Orphans.Adopt(_process);
     }
 
-    /// <summary>kill -9; returns when the process is gone.</summary>
+    /// <summary>Sends SIGKILL and waits for the process to exit.</summary>
     public void Kill()
     {
         Signal(Sigkill);
         Ended();
     }
 
-    /// <summary>SIGTERM; returns when the process has ended.</summary>
+    /// <summary>Sends SIGTERM and waits for the process to exit.</summary>
     public async Task TerminateAsync()
     {
         Signal(Sigterm);
@@ -42,7 +45,7 @@ internal sealed class Daemon(string program, IReadOnlyList<string> arguments, st
         Ended();
     }
 
-    /// <summary>SIGSTOP; returns when no thread of it runs any more.</summary>
+    /// <summary>Sends SIGSTOP and waits until all threads have stopped.</summary>
     public void Suspend()
     {
         Signal(Sigstop);
@@ -61,17 +64,17 @@ internal sealed class Daemon(string program, IReadOnlyList<string> arguments, st
         return long.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture) * 1024 / 1e6;
     }
 
-    /// <summary>Processor time that it has used since its start.</summary>
+    /// <summary>Returns the CPU time that the process has used since it started.</summary>
     public TimeSpan ProcessorTime() => ProcessorClock.Read(ProcessId);
 
     public string LastWords() => File.Exists(logFile) ? string.Join('\n', File.ReadLines(logFile).TakeLast(5)) : "it logged nothing";
 
-    /// <summary>Throws when it ended though nobody asked it to.</summary>
+    /// <summary>Throws if the process has exited unexpectedly.</summary>
     public void MustRun()
     {
         if (_process is not { HasExited: false })
         {
-            throw new BenchException($"{Path.GetFileName(program)} has ended by itself; its log ends with:\n{LastWords()}");
+            throw new BenchException($"{Path.GetFileName(program)} exited unexpectedly; its log ends with:\n{LastWords()}");
         }
     }
 
@@ -97,7 +100,9 @@ internal sealed class Daemon(string program, IReadOnlyList<string> arguments, st
 
     private string[] Tasks() => Directory.GetDirectories($"/proc/{ProcessId}/task");
 
-    /// <summary>The fields of a stat file from the state on; the name before it may hold spaces.</summary>
+    /// <summary>
+    /// Returns the fields of a /proc stat file, starting with the state. The process name before the state may contain spaces.
+    /// </summary>
     private static string[] Stat(string folder)
     {
         var text = File.ReadAllText(Path.Combine(folder, "stat"));

@@ -1,6 +1,9 @@
 namespace Benchmarks.Products;
 
-/// <summary>Debian's etcd-server with its defaults: only names, addresses and data folders are given. Peers speak plain HTTP, as they do by default.</summary>
+/// <summary>
+/// Debian's etcd-server with default settings, except for names, addresses and data directories. Peers use plain HTTP, which is
+/// the default.
+/// </summary>
 internal sealed class EtcdProduct : IProduct
 {
     private static readonly string[] Names = ["n1", "n2", "n3"];

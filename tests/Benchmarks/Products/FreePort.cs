@@ -5,7 +5,7 @@ namespace Benchmarks.Products;
 
 internal static class FreePort
 {
-    /// <summary>A port that nobody listens on at an address just now, outside the range that outgoing connections take theirs from.</summary>
+    /// <summary>Returns a port that is currently free at the address and is outside the ephemeral port range.</summary>
     public static int At(string address)
     {
         for (var tries = 0; tries < 100; tries++)
@@ -19,7 +19,7 @@ internal static class FreePort
             }
             catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
             {
-                // Somebody has this one; the next draw is another.
+                // The port is in use. Try another one.
             }
         }
 

@@ -3,20 +3,20 @@ using Benchmarks.Load.Wire;
 
 namespace Benchmarks.Products;
 
-/// <summary>How a load asks one member.</summary>
+/// <summary>Builds the requests that a load sends to one member.</summary>
 internal interface ILoadStore
 {
-    /// <summary>Of the deadline that the server is told.</summary>
+    /// <summary>The deadline that is sent to the server.</summary>
     const int PatienceSeconds = 10;
 
     EndPoint Address { get; }
 
-    /// <summary>Answered once the write is committed.</summary>
+    /// <summary>A write that is answered once it is committed.</summary>
     UnaryRequest Put(string key);
 
     /// <summary>A linearizable read.</summary>
     UnaryRequest Get(string key);
 
-    /// <summary>The bytes of the value in an answer to <see cref="Get"/>, 0 when there is none.</summary>
+    /// <summary>Returns the size of the value in a response to <see cref="Get"/>, or 0 if there is no value.</summary>
     int ValueBytes(ReadOnlySpan<byte> answer);
 }

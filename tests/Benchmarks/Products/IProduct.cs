@@ -1,15 +1,15 @@
 namespace Benchmarks.Products;
 
-/// <summary>What is compared: how three fresh members of it become a cluster on this machine.</summary>
+/// <summary>A product under comparison, which can form a three-member cluster on this machine.</summary>
 internal interface IProduct
 {
     string Name { get; }
 
     Task<string> VersionAsync(CancellationToken stop);
 
-    /// <summary>Three members with data folders to be below <paramref name="folder"/>; nothing runs yet.</summary>
+    /// <summary>Creates three members with data directories under <paramref name="folder"/>, without starting them.</summary>
     Cluster Prepare(string folder);
 
-    /// <summary>Starts them and makes one cluster of them; returns once all three serve.</summary>
+    /// <summary>Starts the members and forms a cluster. Returns once all three serve requests.</summary>
     Task FormAsync(Cluster cluster, CancellationToken stop);
 }

@@ -6,12 +6,12 @@ internal interface IStore : IDisposable
     /// <summary>Returns once the write is committed.</summary>
     Task PutAsync(string key, TimeSpan patience);
 
-    /// <summary>A linearizable read; the bytes of the value, 0 when there is none.</summary>
+    /// <summary>Performs a linearizable read. Returns the size of the value, or 0 if there is no value.</summary>
     Task<int> GetAsync(string key, TimeSpan patience);
 
-    /// <summary>Writes many keys in one call; etcd takes 128 by default.</summary>
+    /// <summary>Writes many keys in one call. By default etcd accepts up to 128.</summary>
     Task PutManyAsync(IEnumerable<string> keys, TimeSpan patience);
 
-    /// <summary>What the member says of itself; null while it does not answer.</summary>
+    /// <summary>Returns the member's status, or null if the member does not answer.</summary>
     Task<MemberView?> TryViewAsync();
 }

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace Benchmarks.Products;
 
-/// <summary>The kernel's clock of a process's processor time: to the nanosecond, with what ended threads used.</summary>
+/// <summary>Reads the kernel's CPU-time clock of a process. It has nanosecond resolution and includes exited threads.</summary>
 internal static class ProcessorClock
 {
     private const long NanosecondsPerSecond = 1_000_000_000;

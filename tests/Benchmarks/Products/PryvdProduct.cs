@@ -2,7 +2,9 @@ using System.Text.Json;
 
 namespace Benchmarks.Products;
 
-/// <summary>pryvd as an operator starts it: run, init, and a token and a join for each other node. Peers speak mutual TLS.</summary>
+/// <summary>
+/// pryvd, started as an operator would: run, init, then a token and a join for each other node. Peers use mutual TLS.
+/// </summary>
 internal sealed class PryvdProduct(string program) : IProduct
 {
     private static readonly string[] Names = ["n1", "n2", "n3"];
@@ -49,7 +51,9 @@ internal sealed class PryvdProduct(string program) : IProduct
     private Task<string> CliAsync(string folder, string name, string[] line, CancellationToken stop) =>
         Tool.RunAsync(program, [.. line, "--socket", SocketOf(folder, name)], stop);
 
-    /// <summary>What a package holds is one file, compiled ahead of time; a build beside its assemblies is compiled as it runs.</summary>
+    /// <summary>
+    /// The packaged program is a single file that is compiled ahead of time. A build with separate assemblies is JIT-compiled.
+    /// </summary>
     private string Build => File.Exists(Path.ChangeExtension(program, ".dll")) ? "compiled while it runs" : "as published, compiled ahead of time";
 
     private static string SocketOf(string folder, string name) => Path.Combine(folder, $"{name}.sock");

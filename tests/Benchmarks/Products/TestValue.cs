@@ -1,6 +1,6 @@
 namespace Benchmarks.Products;
 
-/// <summary>What every write writes: 256 bytes, which as JSON include the quotes.</summary>
+/// <summary>The value of every write: 256 bytes, including the JSON quotes.</summary>
 internal static class TestValue
 {
     public const int Bytes = 256;

@@ -3,11 +3,11 @@ using EndToEnd.Harness;
 
 namespace Benchmarks.Products;
 
-/// <summary>Runs a program to its end.</summary>
+/// <summary>Runs a program and waits for it to exit.</summary>
 internal static class Tool
 {
-    /// <returns>What it printed.</returns>
-    /// <exception cref="BenchException">It could not be started or ended with a failure.</exception>
+    /// <returns>The standard output.</returns>
+    /// <exception cref="BenchException">The program could not be started or exited with an error.</exception>
     public static async Task<string> RunAsync(string program, IReadOnlyList<string> arguments, CancellationToken stop)
     {
         var start = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false };
@@ -19,10 +19,10 @@ internal static class Tool
         await process.WaitForExitAsync(stop);
         return process.ExitCode == 0
             ? await output
-            : throw new BenchException($"'{Path.GetFileName(program)} {string.Join(' ', arguments)}' ended with {process.ExitCode}: {await error}");
+            : throw new BenchException($"'{Path.GetFileName(program)} {string.Join(' ', arguments)}' exited with code {process.ExitCode}: {await error}");
     }
 
-    /// <summary>Where a program is found on the PATH; null when it is not installed.</summary>
+    /// <summary>Returns the path of a program on the PATH, or null if it is not installed.</summary>
     public static string? Find(string name) =>
         (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Select(f => Path.Combine(f, name)).FirstOrDefault(File.Exists);
 }

@@ -1,4 +1,4 @@
 namespace Benchmarks.Report;
 
-/// <summary>A run that came to no result, with the last lines that the members logged.</summary>
+/// <summary>A run that produced no result, with the last log lines of each member.</summary>
 internal sealed record Failure(DateTimeOffset Time, int Pair, string Scenario, string Product, string Why, IReadOnlyList<string> LastWords);

@@ -3,12 +3,14 @@ using Benchmarks.Scenarios;
 
 namespace Benchmarks.Report;
 
-/// <summary>What one small durable write costs here, with nothing else going on: where it is next to nothing, processors decide the comparison.</summary>
+/// <summary>
+/// Measures one small durable write on the idle machine. If flushes are nearly free, CPU time decides the comparison.
+/// </summary>
 internal static class FlushProbe
 {
     private const int Flushes = 200;
 
-    /// <summary>The median of a write of 256 bytes and a flush, in microseconds.</summary>
+    /// <summary>Returns the median time to write and flush 256 bytes, in microseconds.</summary>
     public static double MedianMicroseconds(string folder)
     {
         var path = Path.Combine(folder, "probe");

@@ -1,7 +1,7 @@
 namespace Benchmarks.Report;
 
-/// <summary>What a figure is held against.</summary>
-/// <param name="Of">Whether it is the ratio to the other product's that counts, or the count itself.</param>
+/// <summary>The required value and the target value of a metric.</summary>
+/// <param name="Of">Whether the goal applies to the ratio to the other product or to the value itself.</param>
 internal sealed record Goal(string Figure, GoalOf Of, Better Better, double Must, double Aim)
 {
     public static IReadOnlyList<Goal> All { get; } =
@@ -19,7 +19,7 @@ internal sealed record Goal(string Figure, GoalOf Of, Better Better, double Must
         new("idle processor time", GoalOf.Ratio, Better.Lower, 2, 1),
     ];
 
-    /// <summary>What a reader wants to know first.</summary>
+    /// <summary>Returns the highest goal that the value reaches.</summary>
     public string Verdict(double figure) => (Reached(figure, Aim), Reached(figure, Must)) switch
     {
         (true, _) => "aim",

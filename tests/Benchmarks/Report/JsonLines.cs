@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Benchmarks.Report;
 
-/// <summary>The results for programs: one document a line, each with what it is; written as soon as it is known.</summary>
+/// <summary>Writes machine-readable results as JSON Lines. Each line is keyed by its kind and is flushed immediately.</summary>
 internal sealed class JsonLines : IDisposable
 {
     private static readonly JsonSerializerOptions Format = new(JsonSerializerDefaults.Web) { NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals };

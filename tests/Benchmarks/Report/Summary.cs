@@ -2,8 +2,9 @@ using Benchmarks.Scenarios;
 
 namespace Benchmarks.Report;
 
-/// <summary>A figure over all pairs.</summary>
-/// <param name="Ratio">The median of the pairs' ratios, ours to theirs; not a number where theirs is zero or was not run.</param>
+/// <summary>One metric, aggregated over all pairs of runs.</summary>
+/// <param name="Ratio">The median of the per-pair ratios, ours to theirs. NaN if the other product's value is zero or was not
+/// measured.</param>
 internal sealed record Summary(string Figure, string Unit, double Ours, double Theirs, double Ratio, double LeastRatio, double MostRatio, int Pairs, string Verdict)
 {
     public static IReadOnlyList<Summary> Of(IReadOnlyList<Sample> samples, string ours, string theirs) =>

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Benchmarks.Report;
 
-/// <summary>The summary for people.</summary>
+/// <summary>Formats the summary as a text table.</summary>
 internal static class SummaryTable
 {
     private const string Row = "{0,-24} {1,-8} {2,10} {3,10} {4,7} {5,15} {6,6} {7,6}  {8}";

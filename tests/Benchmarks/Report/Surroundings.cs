@@ -1,11 +1,11 @@
 namespace Benchmarks.Report;
 
-/// <summary>Where and with what a run was made: figures mean little without it.</summary>
+/// <summary>The machine, versions and options of a run, which are needed to interpret its results.</summary>
 internal sealed record Surroundings(DateTimeOffset Time, string Kernel, string Processor, int Cores, string FileSystem, double FlushMicroseconds, IReadOnlyDictionary<string, string> Versions, BenchOptions Options)
 {
     private static readonly string[] WithoutDisk = ["tmpfs", "ramfs"];
 
-    /// <exception cref="BenchException">The folder is not on a disk, so nothing there is durable.</exception>
+    /// <exception cref="BenchException">The data directory is not on a disk, so writes would not be durable.</exception>
     public static Surroundings Of(BenchOptions options, IReadOnlyDictionary<string, string> versions, DateTimeOffset now)
     {
         Directory.CreateDirectory(options.Directory);

@@ -4,7 +4,9 @@ using Benchmarks.Products;
 
 namespace Benchmarks.Scenarios;
 
-/// <summary>All three members of a full cluster were killed; from their start to the first write that a client gets acknowledged.</summary>
+/// <summary>
+/// Kills all three members of a full cluster, and measures the time from their restart to the first acknowledged write.
+/// </summary>
 internal sealed class ColdStart : IScenario
 {
     private const int Starts = 3;

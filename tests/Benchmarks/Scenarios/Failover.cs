@@ -4,13 +4,13 @@ using Benchmarks.Products;
 
 namespace Benchmarks.Scenarios;
 
-/// <summary>From the moment the leader is gone to the next write that a client of the two others gets acknowledged; the median of several.</summary>
+/// <summary>Measures the median time from losing the leader to the next acknowledged write on the other two members.</summary>
 internal sealed class Failover(string name, Action<Daemon> take, Action<Daemon> giveBack) : IScenario
 {
     private const string Key = "failover";
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    // A member that has just come back is not taken away again before elections and connections have calmed down.
+    // Lets elections and connections settle after a member returns, before the next fault.
     private static readonly TimeSpan Calm = TimeSpan.FromSeconds(1);
 
     public static Failover ByKill { get; } = new("failover-kill", d => d.Kill(), d => d.Start());

@@ -3,8 +3,8 @@ using Benchmarks.Products;
 namespace Benchmarks.Scenarios;
 
 /// <summary>
-/// Many keys in a cluster, each written on its own at the leader, as those who set them would: a log of a few large entries would be
-/// gone through at a start sooner than the same keys ever are.
+/// Fills a cluster with many keys, one write per key, as real clients would. A log of a few large entries would replay
+/// unrealistically fast at startup.
 /// </summary>
 internal static class Filling
 {

@@ -4,8 +4,8 @@ using Benchmarks.Products;
 namespace Benchmarks.Scenarios;
 
 /// <summary>
-/// One client writes while strace watches all three: between the sending of each write and its answer at least two members must
-/// have begun and ended a flush. Killing processes would never show a missing flush; this does.
+/// One client writes while strace traces all three members. Between each request and its response, at least two members must
+/// start and finish a flush. Killing processes would never reveal a missing flush.
 /// </summary>
 internal sealed class Flushes : IScenario
 {
@@ -50,7 +50,7 @@ internal sealed class Flushes : IScenario
 
     private static int FlushedBy(Interval write, List<Interval>[] flushes) => flushes.Count(member => member.Any(write.Holds));
 
-    /// <exception cref="BenchException">A write was answered that no quorum had flushed.</exception>
+    /// <exception cref="BenchException">A write was acknowledged before a quorum had flushed it.</exception>
     private static void Check(string product, List<Interval> writes, List<Interval>[] flushes)
     {
         var early = writes.Where(w => FlushedBy(w, flushes) < Quorum).ToArray();

@@ -3,7 +3,7 @@ using Benchmarks.Products;
 
 namespace Benchmarks.Scenarios;
 
-/// <summary>Durable writes by one client at a follower: what the way to the leader costs.</summary>
+/// <summary>Durable writes by one client on a follower, which show the cost of forwarding to the leader.</summary>
 internal sealed class FollowerWrite : IScenario
 {
     public string Name => "write-1-follower";

@@ -4,12 +4,14 @@ using Benchmarks.Products;
 
 namespace Benchmarks.Scenarios;
 
-/// <summary>Memory of a fresh and of a full member, the processor time of an idle one, and how soon a full one is back after a restart.</summary>
+/// <summary>
+/// Measures the memory of a fresh and of a full member, the CPU usage of an idle member, and the restart time of a full member.
+/// </summary>
 internal sealed class Footprint : IScenario
 {
     private const int Restarts = 3;
 
-    // What a start leaves behind (connections, a just-in-time compiler in the background) is not idling.
+    // Work that follows a start (connections, background JIT compilation) must not count as idle usage.
     private static readonly TimeSpan Calm = TimeSpan.FromSeconds(5);
 
     public string Name => "footprint";
@@ -36,7 +38,7 @@ internal sealed class Footprint : IScenario
 
     private static double Memory(Cluster cluster) => cluster.Members.Average(m => m.Daemon.ResidentMegabytes());
 
-    /// <summary>Percent of one core, for each member, while nobody asks for anything.</summary>
+    /// <summary>Returns the idle CPU usage per member, in percent of one core.</summary>
     private static async Task<double> IdleAsync(Cluster cluster, TimeSpan span, CancellationToken stop) =>
         await cluster.ProcessorTimeAsync(TimeSpan.Zero, span, stop) / span / cluster.Members.Count * 100;
 
@@ -52,7 +54,7 @@ internal sealed class Footprint : IScenario
         return times;
     }
 
-    /// <summary>From the start of a follower's process to its first linearizable read of a key that was there before.</summary>
+    /// <summary>Measures the time from starting a follower's process to its first linearizable read of an existing key.</summary>
     private static async Task<double> RestartAsync(Member follower, CancellationToken stop)
     {
         await follower.Daemon.TerminateAsync();

@@ -2,7 +2,7 @@ using Benchmarks.Products;
 
 namespace Benchmarks.Scenarios;
 
-/// <summary>Something that is done to a fresh, whole cluster, and what is measured of it.</summary>
+/// <summary>A workload or fault that is applied to a fresh, healthy cluster and measured.</summary>
 internal interface IScenario
 {
     string Name { get; }

@@ -3,7 +3,9 @@ using Benchmarks.Products;
 
 namespace Benchmarks.Scenarios;
 
-/// <summary>How often the term changes under 256 writing clients, in six times the span of the other loads (60 s by default).</summary>
+/// <summary>
+/// Counts term changes under 256 writing clients. It runs six times as long as the other loads (60 s by default).
+/// </summary>
 internal sealed class LeaderChanges : IScenario
 {
     private const int Writers = 256;

@@ -3,7 +3,7 @@ using Benchmarks.Products;
 
 namespace Benchmarks.Scenarios;
 
-/// <summary>A load on a cluster, and what is said of it.</summary>
+/// <summary>Runs a load on a cluster and returns its measurements.</summary>
 internal static class LoadMeasures
 {
     public static async Task<IReadOnlyList<Measure>> OfAsync(

@@ -1,4 +1,4 @@
 namespace Benchmarks.Scenarios;
 
-/// <summary>One figure of one run.</summary>
+/// <summary>The value of one metric in one run.</summary>
 internal sealed record Measure(string Figure, string Unit, double Value);

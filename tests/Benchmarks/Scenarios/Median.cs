@@ -2,7 +2,7 @@ namespace Benchmarks.Scenarios;
 
 internal static class Median
 {
-    /// <summary>The middle value, or the mean of the two in the middle; not a number when there is none.</summary>
+    /// <summary>Returns the median, or NaN if there are no values.</summary>
     public static double Of(IEnumerable<double> values)
     {
         var sorted = values.Order().ToArray();

@@ -3,7 +3,7 @@ using Benchmarks.Products;
 
 namespace Benchmarks.Scenarios;
 
-/// <summary>Durable writes by clients spread over the members. The first client is at the leader, so a single one is there, too.</summary>
+/// <summary>Durable writes by clients spread over the members. The first client always connects to the leader.</summary>
 internal sealed class WriteLoad(int clients) : IScenario
 {
     public string Name => $"write-{clients}";

@@ -7,18 +7,20 @@ using Pryvd.Store;
 namespace Benchmarks.Storing;
 
 /// <summary>
-/// What a variable's write costs in the replicated state of one node, without network and log: processor time of the thread that applies and of
-/// the one that writes rows, and what both allocate.
+/// Measures the cost of writing a variable to the replicated state of one node, without network and log: the CPU time and
+/// allocations of the apply thread and of the thread that writes rows.
 /// </summary>
 internal sealed class StateBench(BenchOptions options, TextWriter output)
 {
     private const int Writes = 200_000;
     private const int Keys = 3_200;
 
-    /// <summary>About as many entries as 64 clients give one batch.</summary>
+    /// <summary>The typical batch size with 64 clients.</summary>
     private const int Batch = 24;
 
-    /// <summary>What some thousand writes a second gather in the second for which rows wait.</summary>
+    /// <summary>
+    /// Buffers about as much as a few thousand writes per second produce in the one second that rows normally stay pending.
+    /// </summary>
     private static readonly StoreOptions Waiting = new() { PendingTime = TimeSpan.FromMinutes(10), PendingBytes = 8 << 20 };
 
     public Task RunAsync()
@@ -66,12 +68,12 @@ internal sealed class StateBench(BenchOptions options, TextWriter output)
         }
     }
 
-    /// <summary>How many there were of each generation.</summary>
+    /// <summary>Returns the number of garbage collections per generation.</summary>
     private static int[] Collections() => [GC.CollectionCount(0), GC.CollectionCount(1), GC.CollectionCount(2)];
 
     private static string Each(TimeSpan time) => $"{time.TotalMicroseconds / Writes,7:F2} µs";
 
-    /// <summary>The processor time that a thread of this process has had, by its name.</summary>
+    /// <summary>Returns a function that reads the CPU time of the named thread of this process.</summary>
     private static Func<TimeSpan> Thread(string name)
     {
         var file = name == "self"

@@ -8,8 +8,8 @@ using Node = EndToEnd.Harness.Node;
 namespace EndToEnd.Components;
 
 /// <summary>
-/// A cluster with three components, an instance of each on every node, that say themselves when they are alive: <c>leased</c> may go anywhere but never
-/// twice, <c>loose</c> may go anywhere and be there twice, <c>waiter</c> waits for its home.
+/// A cluster with three components, each with one instance per node, that write heartbeats. <c>leased</c> may run anywhere but
+/// never twice, <c>loose</c> may run anywhere and twice, and <c>waiter</c> waits for its home node.
 /// </summary>
 public abstract class BeatingTest(ITestOutputHelper output) : ClusterTest(output)
 {
@@ -29,7 +29,7 @@ public abstract class BeatingTest(ITestOutputHelper output) : ClusterTest(output
 
     private string BeatFile => Nodes[0].PathOf("beats");
 
-    /// <summary>Hosts in namespaces of their own, and the components on them.</summary>
+    /// <summary>Forms a cluster of hosts in separate network namespaces and starts the components.</summary>
     protected async Task<LabNetwork> FormNetworkAsync(int hosts, TimeSpan dead)
     {
         var network = Own(new LabNetwork(hosts));
@@ -52,7 +52,7 @@ public abstract class BeatingTest(ITestOutputHelper output) : ClusterTest(output
         (await Nodes[0].Cli(["component", "apply", .. files, "--yes", "--timeout", "40s"])).Ok();
     }
 
-    /// <summary>The only life of an instance of the component that is on the node now.</summary>
+    /// <summary>Returns the single live process of the component on the node.</summary>
     internal Life On(Node node, string component)
     {
         var alive = Beats.Alive(component).Where(life => life.Node == node.Name).ToList();
@@ -60,17 +60,17 @@ public abstract class BeatingTest(ITestOutputHelper output) : ClusterTest(output
         return alive[0];
     }
 
-    /// <summary>Waits until the instance beats on another node than this; that life.</summary>
+    /// <summary>Waits until the instance sends heartbeats from another node, and returns the new process.</summary>
     internal Task<Life> ElsewhereAsync(string instance, Node node) => Until.Found(
         $"{instance} is alive elsewhere than on {node.Name}",
         () => Task.FromResult(Beats.Alive(instance).FirstOrDefault(life => life.Node != node.Name)),
         Patience);
 
-    /// <summary>Waits until every instance of every component is alive, once, and nothing else is.</summary>
+    /// <summary>Waits until every instance of every component has exactly one live process.</summary>
     internal Task WholeAsync() => Until.Holds("every instance is alive once", () => Task.FromResult(Policies.Keys.All(name =>
         Beats.Alive(name) is var alive && alive.Count == Nodes.Nodes.Count && alive.DistinctBy(life => life.Instance).Count() == alive.Count)), Patience);
 
-    /// <summary>What the node's own table of routes says now of the component: names of nodes.</summary>
+    /// <summary>Returns the names of the nodes that the node's own route table lists for the component.</summary>
     protected static async Task<IReadOnlyList<string>> RoutesAsync(Node at, string component)
     {
         try
@@ -84,11 +84,11 @@ public abstract class BeatingTest(ITestOutputHelper output) : ClusterTest(output
         }
     }
 
-    /// <summary>What the leader says comes next for the instance.</summary>
+    /// <summary>Returns the next steps for the instance from 'component explain'.</summary>
     protected static async Task<string> NextAsync(Node at, string instance) =>
         string.Join("; ", (await at.CliJson("component", "explain", instance)).Ok().Json.GetProperty("next").EnumerateArray().Select(line => line.GetString()));
 
-    /// <summary>The state of the node as another one has it recorded.</summary>
+    /// <summary>Returns the state of a node as another node has recorded it.</summary>
     protected static async Task<string> StateAsync(Node at, Node of) =>
         (await at.TryStatusAsync())?.Members.FirstOrDefault(member => member.Name == of.Name)?.State ?? "";
 

@@ -4,21 +4,25 @@ using System.Text;
 
 namespace EndToEnd.Components;
 
-/// <summary>What all components of a test wrote of themselves with lab/beat.py: who was alive, where and when.</summary>
-/// <param name="path">The file that they write to.</param>
+/// <summary>
+/// Reads the heartbeats that a test's instances write with lab/beat.py, to find out which process was alive where and when.
+/// </summary>
+/// <param name="path">The heartbeat file.</param>
 internal sealed class Beats(string path)
 {
-    /// <summary>A life whose last beat is older has ended; beats are 20 ms apart where the machine is not busy.</summary>
+    /// <summary>
+    /// A process counts as exited if its last heartbeat is older than this. Heartbeats are 20 ms apart on an idle machine.
+    /// </summary>
     private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(300);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Instance, int Pid), Life> _lives = [];
     private long _read;
 
-    /// <summary>Now, on the clock of the beats.</summary>
+    /// <summary>The current time on the heartbeats' clock, in nanoseconds.</summary>
     public static long Now => (long)(Stopwatch.GetTimestamp() * (1e9 / Stopwatch.Frequency));
 
-    /// <summary>All lives of the instances of a component, or of one instance.</summary>
+    /// <summary>Returns the lifetimes of all processes of a component or of one instance.</summary>
     public IReadOnlyList<Life> Lives(string of)
     {
         lock (_gate)
@@ -30,7 +34,7 @@ internal sealed class Beats(string path)
 
     public IReadOnlyList<Life> Alive(string of) => [.. Lives(of).Where(life => Now - life.Last < Silence.TotalNanoseconds)];
 
-    /// <summary>H4: no two lives of an instance ever overlapped.</summary>
+    /// <summary>H4: asserts that no two processes of an instance were ever alive at the same time.</summary>
     public void RequireNeverTwo(string component)
     {
         foreach (var lives in Lives(component).GroupBy(life => life.Instance))

@@ -5,7 +5,10 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>T4: applications of ten kinds get what they ask of a proxy, each tried with a client of its kind. lab/applications.yaml says what that is.</summary>
+/// <summary>
+/// T4: ten kinds of applications work behind the example proxy, each tested with its own kind of client. lab/applications.yaml
+/// describes what each needs from a proxy.
+/// </summary>
 [Trait("Category", "Net")]
 [Trait("Length", "Long")]
 public sealed class BehindTheDoorTests(ITestOutputHelper output) : ClusterTest(output)
@@ -37,7 +40,7 @@ public sealed class BehindTheDoorTests(ITestOutputHelper output) : ClusterTest(o
         Shell.Run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", $"{_folder}/key.pem", "-out", $"{_folder}/site.pem", "-subj", "/CN=site", "-addext", "subjectAltName=DNS:*.example.com");
         await File.WriteAllTextAsync($"{_folder}/https.pem", await File.ReadAllTextAsync($"{_folder}/site.pem") + await File.ReadAllTextAsync($"{_folder}/key.pem"));
         await File.WriteAllTextAsync($"{_folder}/hosts", string.Concat(Applications.Append("ana").Select(name => $"10.77.0.1 {name}.example.com\n")));
-        Shell.Run("chmod", "711", Path.GetDirectoryName(_folder)!); // as /var/lib is
+        Shell.Run("chmod", "711", Path.GetDirectoryName(_folder)!); // same mode as /var/lib
         await File.WriteAllTextAsync($"{_folder}/https.yaml", await File.ReadAllTextAsync(ExampleTests.Example("https")));
         (await Nodes[0].Cli("var", "set", "https.email=ops@example.com", "https.behind=10.77.0.3")).Ok();
         (await Nodes[0].Cli("var", "set", "--secret", $"https.pem=@{_folder}/https.pem", "https.login.notes.example.com=ana:secret bob:other")).Ok();
@@ -45,7 +48,7 @@ public sealed class BehindTheDoorTests(ITestOutputHelper output) : ClusterTest(o
         await Until.Holds("the door is open", async () => (await AskAsync("shop")).EndsWith("200", StringComparison.Ordinal));
     }
 
-    /// <summary>Clients of gRPC wait for an instance that comes back, as all others do.</summary>
+    /// <summary>Like all other clients, gRPC clients wait for an instance that is restarting.</summary>
     private async Task WaitAsync()
     {
         (await Nodes[0].Cli("component", "stop", "keys", "--yes", "--timeout", "40s")).Ok();
@@ -54,7 +57,7 @@ public sealed class BehindTheDoorTests(ITestOutputHelper output) : ClusterTest(o
         await put;
     }
 
-    /// <summary>Visitors of one that stays away get a page.</summary>
+    /// <summary>Visitors get an error page if the instance stays down.</summary>
     private async Task AwayAsync()
     {
         (await Nodes[0].Cli("component", "stop", "shop", "--yes", "--timeout", "40s")).Ok();
@@ -71,7 +74,7 @@ public sealed class BehindTheDoorTests(ITestOutputHelper output) : ClusterTest(o
         var began = Stopwatch.GetTimestamp();
         var (code, said) = await RunAsync("unshare", "--mount", "bash", Shell.Script("clients.sh"), name, _folder);
         Measured($"the client of {name}", Stopwatch.GetElapsedTime(began));
-        Assert.True(code == 0, $"the client of {name} ended with exit code {code}: {said}");
+        Assert.True(code == 0, $"the client of {name} exited with code {code}: {said}");
     }
 
     private async Task<(int Code, string Said)> RunAsync(string program, params string[] arguments)

@@ -4,12 +4,15 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>R1, R11, H2: an image on three real daemons, which share a real container engine as three machines would have three.</summary>
+/// <summary>
+/// R1, R11, H2: container images on three real daemons. The daemons share one real container engine, where three machines would
+/// each have their own.
+/// </summary>
 public sealed class ContainerTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    /// <summary>The step of a version needs the database that runs, and sees the files of the program whose version it is.</summary>
+    /// <summary>The release hook needs the running database, and sees the files of the part that is being released.</summary>
     [ContainerFact]
     [Trait("requirement", "R14")]
     public async Task R14_a_version_is_released_in_a_container_of_its_own_while_all_parts_run_on()
@@ -22,7 +25,7 @@ public sealed class ContainerTests(ITestOutputHelper output) : ClusterTest(outpu
 
         var failed = await ShopAsync("2", "7");
         Assert.Equal(1, failed.ExitCode);
-        Assert.Contains("hook release failed: it ended by itself with exit code 7", failed.Error, StringComparison.Ordinal);
+        Assert.Contains("hook release failed: it exited with code 7", failed.Error, StringComparison.Ordinal);
         (await ShopAsync("3", "0")).Ok();
         (await Nodes[0].Cli("component", "rollback", "shop", "--yes")).Ok();
         Assert.Equal(["1", "2", "3"], Released());
@@ -120,14 +123,14 @@ public sealed class ContainerTests(ITestOutputHelper output) : ClusterTest(outpu
         var file = Nodes[0].PathOf("core.yaml");
         await File.WriteAllTextAsync(file, $"component: core\nimage: {registry.Address}/team/core:1\nhome: anywhere\nstop: {{ grace: 100ms }}\n");
         var key = $"registry_login.{registry.Address.Replace(':', '_')}";
-        (await Nodes[0].Cli("component", "apply", file, "--yes")).Refused(1, "the registry gave none", $"pryvd var set --secret {key}=@FILE");
+        (await Nodes[0].Cli("component", "apply", file, "--yes")).Refused(1, "pulling from the registry failed", $"pryvd var set --secret {key}=@FILE");
 
         await File.WriteAllTextAsync(Nodes[0].PathOf("login"), "ana:geheim\n");
         (await Nodes[0].Cli("var", "set", "--secret", $"{key}=@{Nodes[0].PathOf("login")}")).Ok();
         (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "30s")).Ok();
     }
 
-    /// <summary>S5: hooks of a container run inside it, also those of a backup.</summary>
+    /// <summary>S5: the hooks of a container, including its backup hooks, run inside the container.</summary>
     [ContainerFact]
     [Trait("Length", "Long")]
     [Trait("requirement", "S5")]
@@ -154,7 +157,7 @@ public sealed class ContainerTests(ITestOutputHelper output) : ClusterTest(outpu
         (await Nodes[0].Cli("backup", "create", "core/0")).Ok();
         Assert.Equal(["frozen", "thawed"], await File.ReadAllLinesAsync(Path.Combine(data, "log")));
         File.Delete(Path.Combine(data, "bad"));
-        (await Nodes[0].Cli("backup", "restore", "core/0", "--yes")).Refused(1, "has its former data again", "check_restore");
+        (await Nodes[0].Cli("backup", "restore", "core/0", "--yes")).Refused(1, "has its previous data again", "check_restore");
         Assert.False(File.Exists(Path.Combine(data, "bad")));
 
         (await Nodes[0].Cli("backup", "create", "core/0")).Ok();
@@ -163,14 +166,14 @@ public sealed class ContainerTests(ITestOutputHelper output) : ClusterTest(outpu
         Assert.False(File.Exists(Path.Combine(data, "later")));
     }
 
-    /// <summary>Which version of the image runs.</summary>
+    /// <summary>Returns the version label of the running image.</summary>
     private static string VersionOf(ContainerEngine containers) => containers.Run("inspect", "--format", "{{.Config.Labels.version}}", containers.Run("ps", "--quiet"));
 
-    /// <summary>The engine takes the image first, which can be slow.</summary>
+    /// <summary>Has a longer timeout, because the engine loads the image first, which can be slow.</summary>
     private Task RequireWordOfProcessorAsync() => Until.Holds("it is said what processors the image is for", async () =>
         (await Nodes[0].Cli("component", "explain", "core/0")).Out.Contains("it is for s390x processors", StringComparison.Ordinal), 3 * Patience);
 
-    /// <summary>Where the instance is healthy.</summary>
+    /// <summary>Waits until the instance is healthy and returns its node.</summary>
     private async Task<Node> NodeOfAsync(Node? asked = null)
     {
         Node? found = null;

@@ -3,14 +3,14 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>H2, H4, R3, R8: a whole node dies, stands still, or comes back.</summary>
+/// <summary>H2, H4, R3, R8: a whole node dies, freezes or comes back.</summary>
 [Trait("Category", "Net")]
 public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output)
 {
     private static readonly TimeSpan Dead = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Allowed = TimeSpan.FromSeconds(1);
 
-    /// <summary>A new leader is elected first; the rest is room for a machine that does other things, too.</summary>
+    /// <summary>Allows for electing a new leader first, and for a busy test machine.</summary>
     private static readonly TimeSpan AllowedOfLeader = Allowed + TimeSpan.FromSeconds(4);
 
     [Theory]
@@ -64,7 +64,8 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
         Measured("paused to the leased instance running elsewhere", TimeSpan.FromMicroseconds((next.First - pausedAt) / 1000.0));
         Assert.Equal(leased.Pid, NodeProcesses.Components(victim, leased.Instance).Single());
 
-        // The components first and the guard last, the worst order: what they write until they are killed has the lower token.
+        // Resume in the worst order: instances first, guard last. Whatever they write until they are killed carries the lower
+        // fencing token.
         var wokenAt = Beats.Now;
         NodeProcesses.ResumeAll(victim);
         await Until.Holds("the former one is gone", () => Task.FromResult(!NodeProcesses.IsAlive(leased.Pid)));
@@ -174,7 +175,9 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : BeatingTest(output
         await RunAllAsync(Dead);
     }
 
-    /// <summary>When the node's table last named the dead one, on the clock of the beats.</summary>
+    /// <summary>
+    /// Waits until the node's routes no longer list the dead node, and returns that time on the heartbeats' clock.
+    /// </summary>
     private static async Task<long> UnroutedAsync(Node at, Node dead)
     {
         await Until.Holds($"no route of {at.Name} names {dead.Name}", async () =>

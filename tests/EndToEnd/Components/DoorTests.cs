@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>T5: who visits an application that moves with its data waits a moment, and gets no error.</summary>
+/// <summary>T5: while an application moves with its data, its visitors wait briefly and get no errors.</summary>
 [Trait("Category", "Net")]
 public sealed class DoorTests(ITestOutputHelper output) : ClusterTest(output)
 {

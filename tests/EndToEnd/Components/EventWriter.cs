@@ -9,7 +9,9 @@ using Pryv.V1;
 
 namespace EndToEnd.Components;
 
-/// <summary>A program that writes as one user of the example core, one event after the other, wherever the cluster says that the user lives.</summary>
+/// <summary>
+/// A client that writes events one at a time as one user of the example "core", to whichever instance is the user's current home.
+/// </summary>
 internal sealed class EventWriter : IAsyncDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
@@ -30,7 +32,7 @@ internal sealed class EventWriter : IAsyncDisposable
 
     public int Count => _acknowledged.Count;
 
-    /// <summary>Makes the user known to its core, and begins to write.</summary>
+    /// <summary>Creates the user on its core instance and starts writing.</summary>
     public async Task CreateAsync()
     {
         var events = (await FindAsync())!.Value.Events;
@@ -41,7 +43,7 @@ internal sealed class EventWriter : IAsyncDisposable
 
     public void Measure() => LongestGap = TimeSpan.Zero;
 
-    /// <summary>Where the user lives, as any node that answers has it.</summary>
+    /// <summary>Looks up the user's home on the first node that answers.</summary>
     public async Task<(string Instance, Uri Events)?> FindAsync()
     {
         foreach (var node in _nodes.Running.ToList())
@@ -53,14 +55,16 @@ internal sealed class EventWriter : IAsyncDisposable
             }
             catch (RpcException)
             {
-                // Another node knows it, too.
+                // Try the next node.
             }
         }
 
         return null;
     }
 
-    /// <summary>Ends the writing. All that was acknowledged is at the user's home, and nothing is there twice.</summary>
+    /// <summary>
+    /// Stops writing, and asserts that every acknowledged event is at the user's home and that there are no duplicates.
+    /// </summary>
     public async Task<string> RequireAllAsync()
     {
         await _stop.CancelAsync();
@@ -72,7 +76,7 @@ internal sealed class EventWriter : IAsyncDisposable
         return instance;
     }
 
-    /// <summary>The numbers of the events that an instance has; null where it does not know the user.</summary>
+    /// <summary>Returns the numbers of the events that an instance has, or null if the instance does not know the user.</summary>
     public async Task<IReadOnlyList<int>?> ReadAsync(Uri events)
     {
         using var answer = await _http.GetAsync(events);
@@ -88,7 +92,7 @@ internal sealed class EventWriter : IAsyncDisposable
         _http.Dispose();
     }
 
-    /// <summary>An event whose fate is not known is not written again: it may be there or not, but not twice.</summary>
+    /// <summary>An event with an unknown outcome is not retried: it may be missing, but must not be stored twice.</summary>
     private async Task WriteAsync()
     {
         Uri? events = null;
@@ -119,7 +123,7 @@ internal sealed class EventWriter : IAsyncDisposable
         (_lastAt, LongestGap) = (Stopwatch.GetTimestamp(), gap > LongestGap ? gap : LongestGap);
     }
 
-    /// <returns>Null when there was no answer.</returns>
+    /// <returns>Null if there was no response.</returns>
     public async Task<HttpStatusCode?> PostAsync(Uri events, int number)
     {
         try

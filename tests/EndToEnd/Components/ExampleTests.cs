@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>R3, R6, R7, H2, T1: the examples as a newcomer gets them, on three real daemons: core, registry, redis-server and nginx.</summary>
+/// <summary>R3, R6, R7, H2, T1: the unmodified examples core, registry, redis-server and nginx on three real daemons.</summary>
 public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output), IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -25,7 +25,7 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
         var posted = await _http.PostAsJsonAsync(new Uri($"{core}/users/ada/events"), new { kind = "note", text = "first" });
         Assert.Equal(HttpStatusCode.Created, posted.StatusCode);
 
-        // A third core is known to the registry at once; the registry itself goes on as it is.
+        // The registry learns of a third core immediately and is not restarted.
         var registry = await InstanceAsync("registry");
         var three = Path.Combine(Path.GetDirectoryName(Example("core"))!, $"three-{Guid.NewGuid():N}.yaml");
         try
@@ -42,7 +42,7 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal(registry.GetProperty("generation").GetInt64(), (await InstanceAsync("registry")).GetProperty("generation").GetInt64());
         Assert.Single((await Nodes[0].Cli("logs", "registry/0")).Ok().Out.Split('\n'), line => line.Contains("the registry serves", StringComparison.Ordinal));
 
-        // The registry's node dies: the registry may run anywhere, a core on that node waits with its data.
+        // Kill the registry's node. The registry may run anywhere, but a core on that node waits there with its data.
         var dead = Nodes.Nodes.Single(n => n.Name == registry.GetProperty("node").GetString());
         NodeProcesses.KillAll(dead);
         await Until.Holds("the registry is routed to on another node", async () => await TargetAsync("registry.example") is { } target && target.GetProperty("node").GetString() != dead.Name, Patience);
@@ -62,7 +62,8 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
         var page = await _http.GetStringAsync(new Uri($"http://{await AddressAsync("www.example")}/"));
         Assert.Equal($"nginx on {Nodes[0].Name}\n", page);
 
-        // A proxy for all routes follows them. Its own user cannot reach the folders of this test.
+        // The proxy follows changes to the routes. Its user is removed from the file, because that user cannot access this test's
+        // folders.
         var proxy = Nodes[0].PathOf("proxy.yaml");
         await File.WriteAllTextAsync(proxy, (await File.ReadAllTextAsync(Example("nginx", "proxy"))).Replace("user: www-data\n", "", StringComparison.Ordinal));
         (await Nodes[0].Cli("component", "apply", proxy, "--yes", "--timeout", "30s")).Ok();
@@ -101,7 +102,7 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
         base.Dispose();
     }
 
-    /// <summary>The component file of an example, in the checkout that the tests were built from.</summary>
+    /// <summary>Returns the path of an example's component file in the checkout that the tests were built from.</summary>
     internal static string Example(string name, string? file = null)
     {
         for (var at = new DirectoryInfo(AppContext.BaseDirectory); at is not null; at = at.Parent)
@@ -115,7 +116,7 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
         throw new DirectoryNotFoundException("no Pryvd.sln above the tests");
     }
 
-    /// <summary>What the example proxy answers for a host name; null for an error.</summary>
+    /// <summary>Returns the example proxy's response for a host name, or null on an error status.</summary>
     private async Task<string?> ThroughProxyAsync(string host)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, new Uri($"http://{Nodes[0].Listen.Address}:8080/")) { Headers = { Host = host } };
@@ -123,7 +124,7 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
         return reply.IsSuccessStatusCode ? await reply.Content.ReadAsStringAsync() : null;
     }
 
-    /// <summary>Makes a user by way of the registry; where its core is.</summary>
+    /// <summary>Creates a user through the registry and returns the URL of the user's core.</summary>
     private async Task<string> CoreOfAsync(string user)
     {
         var made = await _http.PutAsync(new Uri($"http://{await AddressAsync("registry.example")}/users/{user}"), null);
@@ -134,7 +135,7 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
     private async Task<JsonElement> InstanceAsync(string component) =>
         (await Nodes.Running.First().CliJson("component", "show", component)).Ok().Json.GetProperty("component").GetProperty("instances").EnumerateArray().First();
 
-    /// <summary>Where the host is routed to, by the table of a node that runs; null where to nothing.</summary>
+    /// <summary>Returns the host's first route target according to a running node, or null if it has none.</summary>
     private async Task<JsonElement?> TargetAsync(string host)
     {
         var routes = (await Nodes.Running.First().CliJson("route", "list")).Ok().Json.GetProperty("routes").EnumerateArray();
@@ -149,7 +150,7 @@ public sealed class ExampleTests(ITestOutputHelper output) : ClusterTest(output)
         return $"{target!.Value.GetProperty("address").GetString()}:{target.Value.GetProperty("port").GetInt32()}";
     }
 
-    /// <summary>Null while there is no good answer.</summary>
+    /// <summary>Returns null if the request fails.</summary>
     private async Task<JsonElement?> GetAsync(string host, string path)
     {
         try

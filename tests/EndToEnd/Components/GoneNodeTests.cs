@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>S7: machines that are gone for good, and one that is only taken out.</summary>
+/// <summary>S7: a machine that is lost permanently, and a machine that is decommissioned while it still runs.</summary>
 public sealed class GoneNodeTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string Keeper = """
@@ -34,7 +34,7 @@ public sealed class GoneNodeTests(ITestOutputHelper output) : ClusterTest(output
         await Until.Holds("status begins with what does not serve, and names both commands", async () =>
             (await asked.Cli("status")).Ok().Out is var page && page.StartsWith("NOT SERVING", StringComparison.Ordinal)
             && page.Contains($"pryvd node decommission {gone.Name}", StringComparison.Ordinal) && page.Contains("pryvd backup restore --lost", StringComparison.Ordinal), Patience);
-        Assert.Contains("'pryvd backup restore --lost' brings", (await asked.Cli("node", "decommission", gone.Name, "--yes")).Ok().Out, StringComparison.Ordinal);
+        Assert.Contains("'pryvd backup restore --lost' restores", (await asked.Cli("node", "decommission", gone.Name, "--yes")).Ok().Out, StringComparison.Ordinal);
         (await asked.Cli("backup", "restore", "--lost", "--yes")).Ok();
         await AllServeAsync(asked);
         Assert.All(lost, instance => Assert.Equal(["started", "started"], File.ReadAllLines(Path.Combine(HomeOf(instance, Nodes.Running), "log"))));
@@ -42,7 +42,10 @@ public sealed class GoneNodeTests(ITestOutputHelper output) : ClusterTest(output
         await TakenOutAliveAsync(asked, Nodes.Others(asked).Single());
     }
 
-    /// <summary>It cannot hear that it is taken out. Once it can, its instances stop by themselves. One goes on elsewhere with what it had, one begins anew.</summary>
+    /// <summary>
+    /// The node is paused while it is decommissioned. Once it resumes and learns of that, it stops its instances. One instance
+    /// continues elsewhere with its data, and the other starts empty.
+    /// </summary>
     private async Task TakenOutAliveAsync(Node asked, Node removed)
     {
         var lost = await OnAsync(asked, removed.Name);
@@ -73,6 +76,6 @@ public sealed class GoneNodeTests(ITestOutputHelper output) : ClusterTest(output
         [.. (await asked.CliJson("component", "show", "keeper")).Ok().Json.GetProperty("component").GetProperty("instances").EnumerateArray()
             .Select(item => (item.GetProperty("id").GetString()!, item.GetProperty("node").GetString(), item.GetProperty("state").GetString()))];
 
-    /// <summary>On the one of these nodes that has it.</summary>
+    /// <summary>Returns the instance's home on the only one of these nodes that has it.</summary>
     private static string HomeOf(string instance, IEnumerable<Node> nodes) => nodes.Select(node => Path.Combine(node.DataDir, "homes", instance)).Single(Directory.Exists);
 }

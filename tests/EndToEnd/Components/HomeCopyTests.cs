@@ -6,7 +6,9 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>S1: what can go wrong with the copy of a home, and what is in it afterwards; on one cluster, whose third node has no more than a small disk for homes.</summary>
+/// <summary>
+/// S1: failures while a home is copied, and the contents of the copy. The third node has only a small disk for homes.
+/// </summary>
 [Trait("Category", "Net")]
 public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output), IDisposable
 {
@@ -28,7 +30,7 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
         var source = await NodeAsync();
         var there = Fill(HomeOf(source));
 
-        // All data is compared, but what has arrived is not sent again.
+        // All data is compared, but data that has already arrived is not sent again.
         var before = SentBy(source);
         var job = await MoveAsync(Target, "--limit", "4MiB/s", "--verify");
         await Until.Holds("a part of it has arrived", () => Task.FromResult(ArrivedOn(Target) > Megabytes << 18), Patience);
@@ -41,8 +43,8 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
         Assert.Equal(there, List(HomeOf(Target)));
         Assert.InRange(SentBy(source) - before, Megabytes << 20, Megabytes * 5L << 18);
 
-        // A disk without room is seen before anything is copied, and one that fills up meanwhile takes nothing with it.
-        var full = await FailAsync("there is no room");
+        // A disk that is too small is detected before copying. A disk that fills up during the copy causes no data loss.
+        var full = await FailAsync("not enough free space");
         Shell.Run("mount", "-o", "remount,size=400m", full);
         job = await MoveAsync(Full, "--limit", "4MiB/s");
         await Until.Holds("a part of it has arrived", () => Task.FromResult(ArrivedOn(Full) > Megabytes << 17), Patience);
@@ -60,7 +62,7 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
 
     private static string HomeOf(Node node) => Path.Combine(node.DataDir, "homes", Instance);
 
-    /// <summary>A file of some size, and everything that a folder may hold.</summary>
+    /// <summary>Creates a large file and one of every kind of directory entry.</summary>
     private static string Fill(string home)
     {
         Shell.Run("sh", "-ec", $"""
@@ -82,7 +84,10 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
         return List(home);
     }
 
-    /// <summary>Kind, mode, owners, links, size, time and target of everything, its extended attributes with ACLs, its content, and whether holes are holes.</summary>
+    /// <summary>
+    /// Lists the type, mode, owners, link count, size, time and target of each entry, plus extended attributes, ACLs and a
+    /// content hash. Also checks that the sparse file is still sparse.
+    /// </summary>
     private static string List(string home) => Shell.Run("sh", "-ec", $"""
         cd "{home}/odd"
         find . -printf '%y %m %U:%G %n %s %T@ %l %p\0' | sort -z | tr '\0' '\n' | cat -v
@@ -91,18 +96,18 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
         [ "$(du -k sparse | cut -f1)" -lt 100 ]
         """);
 
-    /// <summary>Bytes that left the node by the network.</summary>
+    /// <summary>Returns the number of bytes that the node has sent over the network.</summary>
     private static long SentBy(Node node)
     {
         var said = Shell.Run(node.Habitat.Entrance[0], [.. node.Habitat.Entrance.Skip(1), "cat", "/proc/net/dev"]);
         return long.Parse(said.Split('\n').Single(line => line.Contains("host0:", StringComparison.Ordinal)).Split(':')[1].Split(' ', StringSplitOptions.RemoveEmptyEntries)[8], CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Of the large file, which is written in place.</summary>
+    /// <summary>Returns how many bytes of the large file have arrived. The file is written in place.</summary>
     private static long ArrivedOn(Node node) =>
         Directory.Exists(Path.GetDirectoryName(HomeOf(node))) && Directory.GetDirectories(Path.GetDirectoryName(HomeOf(node))!, "0.copying-*").Select(folder => new FileInfo(Path.Combine(folder, "home", "odd", "large"))).FirstOrDefault() is { Exists: true } file ? file.Length : 0;
 
-    /// <returns>Where the third node has its homes.</returns>
+    /// <returns>The third node's homes directory.</returns>
     private async Task<string> FailAsync(string reason)
     {
         var homes = Path.Combine(Full.DataDir, "homes");
@@ -112,7 +117,9 @@ public sealed class HomeCopyTests(ITestOutputHelper output) : ClusterTest(output
         return homes;
     }
 
-    /// <summary>The source serves, nothing is left on the other side, and the job says why.</summary>
+    /// <summary>
+    /// Asserts that the job failed with the given reason, the source still serves, and nothing is left on the target.
+    /// </summary>
     private async Task RequireTakenBackAsync(long job, string reason)
     {
         var end = await EndAsync(job);

@@ -32,7 +32,7 @@ public sealed class HomeMoveTests(ITestOutputHelper output) : ClusterTest(output
         Assert.Equal(odd, await ListAsync(HomeOf(target)));
         await Until.Holds("the former home is put aside", () => Task.FromResult(!Directory.Exists(HomeOf(source)) && Directory.GetDirectories(Path.GetDirectoryName(HomeOf(source))!, "0.moved-*").Length == 1), Patience);
 
-        // The target loses its power in the first copy of the way back: the job goes on where it was.
+        // The target loses power during the first copy of the move back. The job resumes where it stopped.
         File.WriteAllBytes(Path.Combine(HomeOf(target), "large"), new byte[30_000_000]);
         (await Nodes[0].Cli("component", "move", Core, "--to", source.Name, "--limit", "5MiB/s", "--detach")).Ok();
         await Until.Holds("something was copied", () => Task.FromResult(Directory.GetDirectories(Path.GetDirectoryName(HomeOf(source))!, "0.copying-*").SelectMany(Directory.GetDirectories).SelectMany(Directory.GetFiles).Any(file => file.EndsWith("large", StringComparison.Ordinal))), Patience);
@@ -42,14 +42,14 @@ public sealed class HomeMoveTests(ITestOutputHelper output) : ClusterTest(output
         await WritesAsync(writer);
         Assert.Equal(30_000_000, new FileInfo(Path.Combine(HomeOf(source), "large")).Length);
 
-        // A cancelled move leaves everything as it was, and nothing behind.
+        // A cancelled move changes nothing and leaves no partial copy.
         (await Nodes[0].Cli("component", "move", Core, "--to", target.Name, "--limit", "1MiB/s", "--detach")).Ok();
         (await Nodes[0].Cli("job", "cancel", $"{(await JobAsync()).GetProperty("id").GetInt64()}")).Ok();
         await Until.Holds("the job is cancelled", async () => (await JobAsync()).GetProperty("state").GetString() == "cancelled", Patience);
         await Until.Holds("its copy is deleted", () => Task.FromResult(Directory.GetDirectories(Path.GetDirectoryName(HomeOf(target))!, "0.copying-*").Length == 0), Patience);
         Assert.Equal(source.Name, (await NodeOfAsync(Core)).Name);
 
-        // With 'home: move' a drained node is left by itself.
+        // With 'home: move', the instance leaves a drained node automatically.
         await ApplyAsync("home: move");
         (await Nodes[0].Cli("node", "drain", source.Name, "--timeout", "40s")).Ok();
         Assert.NotEqual(source.Name, (await NodeOfAsync(Core)).Name);
@@ -61,7 +61,7 @@ public sealed class HomeMoveTests(ITestOutputHelper output) : ClusterTest(output
     {
         Nodes.Nodes.ToList().ForEach(NodeProcesses.KillAll);
 
-        // .NET deletes no file whose name is not UTF-8.
+        // .NET cannot delete a file whose name is not valid UTF-8.
         using var rm = Process.Start("rm", ["-rf", .. Nodes.Nodes.Select(node => Path.Combine(node.DataDir, "homes"))]);
         rm.WaitForExit();
         base.Dispose();
@@ -84,7 +84,9 @@ public sealed class HomeMoveTests(ITestOutputHelper output) : ClusterTest(output
         return writer;
     }
 
-    /// <summary>All that a folder may hold. What leads out of it stays a link.</summary>
+    /// <summary>
+    /// Creates one of every kind of directory entry. Symbolic links that point outside the home must stay links.
+    /// </summary>
     private static async Task<string> FillAsync(string home)
     {
         await RunAsync(home, """
@@ -98,7 +100,10 @@ public sealed class HomeMoveTests(ITestOutputHelper output) : ClusterTest(output
         return await ListAsync(home);
     }
 
-    /// <summary>Kind, mode, owners, links, size, time and target of everything, and how much the sparse file takes.</summary>
+    /// <summary>
+    /// Hashes the type, mode, owners, link count, size, time, target and content of each entry, and checks the disk usage of the
+    /// sparse file.
+    /// </summary>
     private static Task<string> ListAsync(string home) =>
         RunAsync(Path.Combine(home, "odd"), """find . -printf '%y %m %U:%G %n %s %T@ %l %p\0' | sort -z | md5sum; find . -type f -print0 | sort -z | xargs -0 cat | md5sum; [ "$(du -k sparse | cut -f1)" -lt 1000 ] && echo sparse; stat -c %t:%T null""");
 

@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>T1, T2: the example that brings HTTPS, with certificates of a test authority, while a client asks 100 times a second.</summary>
+/// <summary>T1, T2: the HTTPS example with certificates from a test CA, while a client sends 100 requests per second.</summary>
 [Trait("Category", "Net")]
 [Trait("Length", "Long")]
 public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
@@ -60,7 +60,7 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
         }
     }
 
-    /// <summary>Where the nodes look for programs first.</summary>
+    /// <summary>A directory at the front of the instances' PATH.</summary>
     private string Newer => Directory.CreateDirectory(Nodes[0].PathOf("newer")).FullName;
 
     private async Task CertifyAsync()
@@ -95,7 +95,9 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
         await CountedAsync("the component was restarted on one node after the other", async () => (await Nodes[0].Cli("component", "restart", "nginx", "--yes", "--timeout", "40s")).Ok());
     }
 
-    /// <summary>Does something, and says what clients had of it then and for ten seconds more.</summary>
+    /// <summary>
+    /// Runs an action, and reports and checks the client's failed requests during the action and for ten seconds afterwards.
+    /// </summary>
     private async Task CountedAsync(string what, Func<Task> act)
     {
         var began = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
@@ -126,7 +128,7 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
 
     private string Served() => On(Authority, "sh", "-c", $"openssl s_client -connect 10.77.0.1:443 -servername {Site} </dev/null 2>/dev/null | openssl x509 -noout -serial -ext subjectAltName");
 
-    /// <summary>An authority that asks the nodes themselves where names lead.</summary>
+    /// <summary>Starts a test CA that resolves names through the nodes' DNS.</summary>
     private async Task<Process> AuthorityAsync()
     {
         var (key, certificate, settings) = (Nodes[0].PathOf("pebble.key"), Nodes[0].PathOf("pebble.pem"), Nodes[0].PathOf("pebble.json"));
@@ -165,7 +167,10 @@ public sealed class HttpsTests(ITestOutputHelper output) : ClusterTest(output)
         return file;
     }
 
-    /// <summary>As it is, but that neither pryvd nor the test's authority is installed on this machine, whose own name server nobody reaches from here.</summary>
+    /// <summary>
+    /// Writes the example with three adaptations: pryvd is not installed on this machine, the test CA is not trusted here, and
+    /// the machine's name server is unreachable from the test network.
+    /// </summary>
     private async Task<string> ExampleAsync()
     {
         var file = Nodes[0].PathOf("https.yaml");

@@ -1,8 +1,11 @@
 namespace EndToEnd.Components;
 
-/// <summary>One process of an instance, from its first beat to its last; both in nanoseconds on the machine's monotonic clock.</summary>
-/// <param name="Instance">component/ordinal.</param>
-/// <param name="Node">Name.</param>
+/// <summary>
+/// One process of an instance, from its first heartbeat to its last. Both times are in nanoseconds on the machine's monotonic
+/// clock.
+/// </summary>
+/// <param name="Instance">The instance id, as component/ordinal.</param>
+/// <param name="Node">The node's name.</param>
 internal sealed record Life(string Instance, string Node, long Generation, int Pid, long First, long Last)
 {
     public bool Overlaps(Life other) => First <= other.Last && other.First <= Last;

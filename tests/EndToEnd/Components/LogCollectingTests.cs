@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>V3: two datacenters, one with a collector.</summary>
+/// <summary>V3: two datacenters, of which one has a log collector.</summary>
 [Trait("Category", "Net")]
 public sealed class LogCollectingTests(ITestOutputHelper output) : ClusterTest(output)
 {
@@ -19,7 +19,8 @@ public sealed class LogCollectingTests(ITestOutputHelper output) : ClusterTest(o
     {
         await FormAsync();
 
-        // The marks are computed, so that only output has them; the component files are everywhere.
+        // The shell computes the marker strings, so that they appear only in the output and not in the component files, which
+        // every node has.
         await ApplyAsync("counter", "a", "echo mark-$((1000*1000)); i=0; while :; do echo count $i; i=$((i+1)); sleep 0.05; done");
         var before = Received(Nodes[2]);
         await ApplyAsync("flood", "a", $"yes mark-$((1000*1000)) {new string('x', 200)} | head -c {FloodBytes}; echo flood-$((1000*1000)); exec sleep 100000");
@@ -46,7 +47,7 @@ public sealed class LogCollectingTests(ITestOutputHelper output) : ClusterTest(o
         await FoundAsync(Nodes[2], "there-1000000", "elsewhere");
         Assert.Equal("", (await Nodes[2].Cli("logs", "--search", "counter")).Ok().Out);
 
-        // What a node collected is found when it has the duty no more.
+        // Logs that a node collected can still be searched after it loses the duty.
         (await Nodes[1].Cli("node", "tag", "n1", "duty.logs=no")).Ok();
         (await Nodes[1].Cli("node", "tag", "n2", "duty.logs=yes")).Ok();
         await FoundAsync(Nodes[1], "flood-1000000", "flood");
@@ -76,7 +77,7 @@ public sealed class LogCollectingTests(ITestOutputHelper output) : ClusterTest(o
 
     private async Task<int> LastAsync() => (await NumbersAsync()).Last();
 
-    /// <summary>All bytes that came to the node's machine.</summary>
+    /// <summary>Returns the total bytes that the node's machine has received.</summary>
     private static long Received(Node node) => File.ReadLines($"/proc/{node.ProcessId}/net/dev").Skip(2)
         .Select(line => line.Split([' ', ':'], StringSplitOptions.RemoveEmptyEntries)).Where(fields => fields[0] != "lo").Sum(fields => long.Parse(fields[1], CultureInfo.InvariantCulture));
 

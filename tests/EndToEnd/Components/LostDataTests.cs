@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>R3, invariant 11: a home whose folder somebody took away.</summary>
+/// <summary>R3, invariant 11: the folder of a home has been moved away.</summary>
 public sealed class LostDataTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -55,10 +55,10 @@ public sealed class LostDataTests(ITestOutputHelper output) : ClusterTest(output
             await File.WriteAllTextAsync(Path.Combine(home, "number"), Path.GetFileName(home));
         }
 
-        Assert.Contains("a later keeper/2 goes on with it", await ApplyAsync(1), StringComparison.Ordinal);
+        Assert.Contains("a later keeper/2 continues with it", await ApplyAsync(1), StringComparison.Ordinal);
         await Until.Holds("two are removed", async () =>
             (await Nodes[0].CliJson("component", "show", "keeper")).Ok().Json.GetProperty("component").GetProperty("instances").GetArrayLength() == 1, Patience);
-        Assert.Contains("and it goes on with it", await ApplyAsync(3), StringComparison.Ordinal);
+        Assert.Contains("and it continues with that data", await ApplyAsync(3), StringComparison.Ordinal);
         foreach (var node in Nodes.Nodes)
         {
             var home = Directory.GetDirectories(Path.Combine(node.DataDir, "homes", "keeper")).Single();

@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>R8, H4: nobody has a quorum for many dead timeouts.</summary>
+/// <summary>R8, H4: the cluster has no quorum for many dead timeouts.</summary>
 [Trait("Category", "Net")]
 [Trait("Length", "Long")]
 public sealed class LostQuorumComponentTests(ITestOutputHelper output) : BeatingTest(output)

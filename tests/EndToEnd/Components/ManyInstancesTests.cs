@@ -6,12 +6,14 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>H4, R8: a thousand instances come, change and go on a node, and three others there that run on leases answer all the time.</summary>
+/// <summary>
+/// H4, R8: a thousand instances are started, updated and deleted on a node, while three leased instances there keep answering.
+/// </summary>
 public sealed class ManyInstancesTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int Leased = 3;
 
-    /// <summary>Of one command; the next one goes on waiting.</summary>
+    /// <summary>Timeout of a single CLI command. If an apply times out, the test repeats it.</summary>
     private const string CommandPatience = "30s";
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(20);
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(50);

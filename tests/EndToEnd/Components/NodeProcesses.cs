@@ -2,18 +2,18 @@ using EndToEnd.Harness;
 
 namespace EndToEnd.Components;
 
-/// <summary>What runs for a node besides its daemon: its guard and its components, found by what their environment says.</summary>
+/// <summary>Finds and signals the other processes of a node besides its daemon: the guard and the instances.</summary>
 internal static class NodeProcesses
 {
-    /// <summary>Pids of the components of a node.</summary>
+    /// <summary>Returns the pids of a node's instances, found by their environment.</summary>
     public static IReadOnlyList<int> Components(Node node, string instance = "") => [.. ProcFiles.Pids()
         .Where(pid => Environment(pid) is var all && all.Contains($"PRYVD_SOCKET={node.Socket}") && (instance.Length == 0 || all.Contains($"PRYVD_INSTANCE={instance}")))];
 
-    /// <summary>Found by its command line: .NET cannot read a file that the guard has locked.</summary>
+    /// <summary>Finds the guard by its command line, because .NET cannot read a file that the guard has locked.</summary>
     public static int? Guard(Node node) => ProcFiles.Pids().Where(pid => ProcFiles.Read(pid, "cmdline").Contains($"\0guard\0--data-dir\0{node.DataDir}\0", StringComparison.Ordinal))
         .Select(pid => (int?)pid).FirstOrDefault();
 
-    /// <summary>The machine loses its power: daemon, guard and components at once.</summary>
+    /// <summary>Simulates a power loss: kills the daemon, the guard and the instances.</summary>
     public static void KillAll(Node node)
     {
         if (node.IsRunning)
@@ -32,7 +32,10 @@ internal static class NodeProcesses
         }
     }
 
-    /// <summary>Components with all that they started. Some, such as nginx, write over their environment, but not over their arguments.</summary>
+    /// <summary>
+    /// Returns the instances and all processes that they started. Also searches the arguments, because some programs, such as
+    /// nginx, overwrite their environment.
+    /// </summary>
     private static List<int> Families(Node node)
     {
         var heads = Components(node).Concat(ProcFiles.Pids().Where(pid => ProcFiles.Read(pid, "cmdline").Contains($"{node.DataDir}/", StringComparison.Ordinal))).ToHashSet();
@@ -42,7 +45,7 @@ internal static class NodeProcesses
     private static int SessionOf(int pid) =>
         ProcFiles.Read(pid, "stat").Split(')')[^1].Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, _, _, var session, ..] ? int.Parse(session, System.Globalization.CultureInfo.InvariantCulture) : 0;
 
-    /// <summary>The machine stands still: daemon, guard and components.</summary>
+    /// <summary>Simulates a frozen machine: suspends the daemon, the guard and the instances.</summary>
     public static void PauseAll(Node node)
     {
         Signals.Send(Guard(node)!.Value, Signals.Stop);
@@ -50,7 +53,7 @@ internal static class NodeProcesses
         Components(node).ToList().ForEach(pid => Signals.Send(pid, Signals.Stop));
     }
 
-    /// <summary>It goes on, the guard last.</summary>
+    /// <summary>Resumes all processes of the node, the guard last.</summary>
     public static void ResumeAll(Node node)
     {
         var guard = Guard(node)!.Value;

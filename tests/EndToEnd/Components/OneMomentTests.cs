@@ -8,8 +8,8 @@ using Xunit.Abstractions;
 namespace EndToEnd.Components;
 
 /// <summary>
-/// S5: programs that know nothing of pryvd are saved while they write, and the copies open. Each program notes what was acknowledged in a file beside its data, so a copy of one moment
-/// has all that its own note names.
+/// S5: programs that know nothing of pryvd are backed up while they write, and the restored copies open. Each program records its
+/// acknowledged writes in a file next to its data, so a point-in-time copy must contain every write that this file lists.
 /// </summary>
 public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(output)
 {
@@ -17,7 +17,7 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
     private static readonly string Program = Path.Combine(Repository.Root, "tests/EndToEnd/Components/writing_programs.py");
 
-    /// <summary>What each takes beside Python, which has SQLite.</summary>
+    /// <summary>The path that must exist for each kind of program. SQLite is part of Python.</summary>
     private static readonly (string Kind, string Needs)[] Kinds =
     [
         ("sqlite-delete", Python), ("sqlite-wal", Python), ("git", "/usr/bin/git"), ("redis", "/usr/bin/redis-server"),
@@ -28,7 +28,7 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
     [Trait("requirement", "S5")]
     public Task S5_a_database_without_hooks_is_saved_while_it_writes_and_its_copy_opens() => SaveWhileTheyWriteAsync("sqlite-wal");
 
-    /// <summary>All of them write as fast as the disk takes it, so nothing else has much of the machine.</summary>
+    /// <summary>All programs write as fast as the disk allows, which takes up most of the machine.</summary>
     [ResticFact]
     [Trait("Length", "Long")]
     [Trait("requirement", "S5")]
@@ -80,8 +80,8 @@ public sealed class OneMomentTests(ITestOutputHelper output) : ClusterTest(outpu
         (await Nodes[0].Cli("component", "apply", path, "--yes", "--timeout", "60s")).Ok();
     }
 
-    /// <param name="components">Each with the program that opens its copy.</param>
-    /// <param name="place">Of the data in the home.</param>
+    /// <param name="components">Each component, with the kind of program that checks its restored copy.</param>
+    /// <param name="place">The path of the data within the home.</param>
     private async Task SavedAndOpenAsync(IReadOnlyList<(string Component, string Kind)> components, string place)
     {
         foreach (var (component, _) in components)

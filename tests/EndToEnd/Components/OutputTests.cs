@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>V3, V5: what instances write, as 'pryvd logs' shows it.</summary>
+/// <summary>V3, V5: the output of instances, as 'pryvd logs' shows it.</summary>
 public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
@@ -24,7 +24,7 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal(new string('x', 150_000), string.Concat(lines[1..^1]));
         Assert.Equal("01234", lines[^1]);
 
-        // In the order of their times, which is anybody's.
+        // Lines are sorted by time, so the order of the two instances is arbitrary.
         string[] last = ["wide/0  01234", "wide/1  01234"];
         await Until.Holds("all instances have written", async () => last.SequenceEqual((await node.Cli("logs", "wide", "-n", "1")).Out.TrimEnd('\n').Split('\n').Order(StringComparer.Ordinal)), Patience);
         var head = await PryvdProgram.RunAsync(["logs", "wide", "-f", "--socket", node.Socket], entrance: ["/bin/sh", "-c", "\"$0\" \"$@\" | head -n 1"]);
@@ -35,7 +35,7 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Contains("nowhere/0 has not run yet", (await node.Cli("logs", "nowhere/0")).Ok().Out, StringComparison.Ordinal);
         using (var waiting = new CliLines(node, "logs", "nowhere/0", "-f"))
         {
-            await Until.Holds("who follows it is told why there is nothing", () => Task.FromResult(waiting.Lines.Any(line => line.Contains("nowhere/0 does not run now", StringComparison.Ordinal))), Patience);
+            await Until.Holds("a follower of the logs is told why there is no output", () => Task.FromResult(waiting.Lines.Any(line => line.Contains("nowhere/0 is not running", StringComparison.Ordinal))), Patience);
             await ApplyAsync("nowhere", "", "echo here; exec sleep 100000", "");
             await Until.Holds("its output follows once it runs", () => Task.FromResult(waiting.Lines.Contains("here")), Patience);
         }
@@ -55,7 +55,7 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
         using var afar = new CliLines(Nodes.Nodes.First(node => node.Name != first), "logs", "roamer", "-f", "-n", "1");
         await ShowAsync(first);
 
-        // R17: somebody on another node gets into it, with a real terminal at both ends.
+        // R17: 'pryvd exec' works from another node, with a real terminal at both ends.
         var visit = await PryvdProgram.RunAsync(
             ["--socket", Nodes.Nodes.First(node => node.Name != first).Socket, "exec", "roamer"],
             entrance: ["/bin/sh", "-c", "printf 'test -t 0 && test -t 2 && echo on=$PRYVD_NODE; exit 7\\n' | script -qec \"$0 $*\" /dev/null"]);
@@ -83,7 +83,7 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
             Patience);
     }
 
-    /// <summary>The daemon's own log: invariant 10.</summary>
+    /// <summary>Invariant 10, for the daemon's own log.</summary>
     [Fact]
     [Trait("requirement", "V4")]
     public async Task V4_a_node_whose_log_nobody_reads_answers_and_says_later_what_is_missing()
@@ -98,7 +98,8 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
         await node.StartAsync();
         await Nodes.InitAsync();
 
-        // Each is refused, with a line of half a kilobyte in the log. The first ones fill the pipe, so that the thread that writes stands still; the others are more than may wait.
+        // Each call is rejected and logs about half a kilobyte. The first batch fills the pipe and blocks the writer thread. The
+        // second batch exceeds what the log can queue.
         var file = new Pryv.V1.ComponentFile { Name = "x.yaml", Yaml = string.Concat(Enumerable.Range(0, 4).Select(i => $"unknown{i}: 1\n")) };
         foreach (var count in calls)
         {
@@ -108,7 +109,7 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
             (await node.Cli("var", "set", $"answered={count}", "--timeout", "5s")).Ok();
         }
 
-        // The configuration is read again while nobody reads the log: the entry that says so finds no room.
+        // Reload the configuration while the log is blocked. There is no room for the log entry about the reload.
         Signals.Send(node.ProcessId, hangUp);
         Said(systemd, "RELOADING=1");
         Said(systemd, "READY=1");
@@ -124,7 +125,7 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
         folder.Delete(recursive: true);
     }
 
-    /// <summary>Returns when the daemon has said so to systemd.</summary>
+    /// <summary>Waits until the daemon sends systemd a notification with this prefix.</summary>
     private static void Said(Socket systemd, string word)
     {
         var buffer = new byte[4096];
@@ -140,7 +141,7 @@ public sealed class OutputTests(ITestOutputHelper output) : ClusterTest(output)
         (await Nodes[0].Cli("component", "apply", file, "--yes", "--detach")).Ok();
     }
 
-    /// <summary>Where the instance is healthy, once that is not the former node.</summary>
+    /// <summary>Waits until the instance is healthy on a node other than the given one, and returns that node's name.</summary>
     private Task<string> NodeOfAsync(string instance, string former) => Until.Found($"{instance} is healthy elsewhere than on '{former}'", async () =>
     {
         var reply = await Nodes[0].Components.GetComponentAsync(new Pryv.V1.GetComponentRequest { Name = instance.Split('/')[0], Mode = new Pryv.V1.ReadMode { Stale = true } });

@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>H4, R3, R8: a node of three is cut off. Times are those that the components wrote themselves.</summary>
+/// <summary>H4, R3, R8: one of three nodes is partitioned. Times come from the instances' own heartbeats.</summary>
 [Trait("Category", "Net")]
 public sealed class PartitionedNodeTests(ITestOutputHelper output) : BeatingTest(output)
 {
@@ -14,10 +14,10 @@ public sealed class PartitionedNodeTests(ITestOutputHelper output) : BeatingTest
     {
         Both,
 
-        /// <summary>Nobody hears it.</summary>
+        /// <summary>The node's outgoing packets are dropped.</summary>
         Mute,
 
-        /// <summary>It hears nobody.</summary>
+        /// <summary>The node's incoming packets are dropped.</summary>
         Deaf,
     }
 

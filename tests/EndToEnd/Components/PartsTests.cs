@@ -81,7 +81,7 @@ public sealed class PartsTests(ITestOutputHelper output) : ClusterTest(output)
         }
 
         var (source, address) = await WhereAsync("one");
-        // All nodes are on this machine and have one engine, so the two projects are side by side in any case.
+        // All nodes share this machine and one engine, so the two projects always run side by side.
         using var http = new HttpClient { Timeout = TimeSpan.FromSeconds(3) };
         await WriteAsync(http, (await WhereAsync("two")).Address, 1);
         using var stop = new CancellationTokenSource();
@@ -118,7 +118,7 @@ public sealed class PartsTests(ITestOutputHelper output) : ClusterTest(output)
         Measured($"{written.Count} writes, and none for at most", longest);
     }
 
-    /// <summary>As somebody who has the project's folder.</summary>
+    /// <summary>Imports and applies the compose project from its folder, as a user would.</summary>
     private async Task BringAsync(string name)
     {
         var folder = Directory.CreateDirectory(Nodes[0].PathOf(name)).FullName;
@@ -126,7 +126,8 @@ public sealed class PartsTests(ITestOutputHelper output) : ClusterTest(output)
         await File.WriteAllTextAsync($"{folder}/add", Script);
         File.SetUnixFileMode($"{folder}/add", (UnixFileMode)0b111_101_101);
 
-        // A note would begin with its place in the file: all works here as it is written.
+        // An import note would start with its position in the file. There must be none, because the whole project is supported as
+        // written.
         var imported = (await PryvdProgram.RunAsync(["component", "import", "compose.yaml"], entrance: ["env", "-C", folder])).Ok();
         Assert.DoesNotContain("compose.yaml:", imported.Error, StringComparison.Ordinal);
         await File.WriteAllTextAsync($"{folder}/{name}.yaml", imported.Out);

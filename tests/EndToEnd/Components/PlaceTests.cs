@@ -5,13 +5,16 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>S9, S10: three nodes in geneva and two in zurich, from where everything is asked. Only the files of one user have a word.</summary>
+/// <summary>
+/// S9, S10: three nodes in geneva and two in zurich, where the commands are run. A unique marker string appears only in one
+/// user's files.
+/// </summary>
 [Trait("Length", "Long")]
 public sealed class PlaceTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int InGeneva = 3;
 
-    /// <summary>Shows all data of its users when the file <c>say</c> is there.</summary>
+    /// <summary>A component that prints all its users' data when the file <c>say</c> exists.</summary>
     private const string Diary = """
         component: diary
         count: 4
@@ -55,7 +58,7 @@ public sealed class PlaceTests(ITestOutputHelper output) : ClusterTest(output)
         await IsErasedAsync();
     }
 
-    /// <summary>V4: both nodes have on record who did that.</summary>
+    /// <summary>V4: both nodes log the caller that read the data.</summary>
     private async Task IsReadAsync()
     {
         var (instance, home) = await HomeAsync();
@@ -83,7 +86,7 @@ public sealed class PlaceTests(ITestOutputHelper output) : ClusterTest(output)
         await HomeAsync();
     }
 
-    /// <summary>The place is in geneva, so what is in zurich is not saved there.</summary>
+    /// <summary>The backup repository is in geneva, so instances in zurich cannot be backed up to it.</summary>
     private async Task IsSavedAsync()
     {
         (await Nodes[0].Cli("backup", "setup", $"{Nodes[0].Name}:{Nodes[0].PathOf("backups")}")).Ok();
@@ -113,12 +116,12 @@ public sealed class PlaceTests(ITestOutputHelper output) : ClusterTest(output)
         {
             Assert.Empty(FilesWith(node));
 
-            // Backups are encrypted; these are the folders of a place for them.
+            // Backups are encrypted, so search for a repository's folders instead of the marker.
             Assert.DoesNotContain(Directory.GetDirectories(node.PathOf("."), "snapshots", SearchOption.AllDirectories), folder => File.Exists(Path.Combine(folder, "../config")));
         }
     }
 
-    /// <summary>Whatever still has the word is in the report.</summary>
+    /// <summary>Every file that still contains the marker must be covered by the erase report.</summary>
     private async Task IsErasedAsync()
     {
         var (instance, _) = await HomeAsync();
@@ -134,7 +137,7 @@ public sealed class PlaceTests(ITestOutputHelper output) : ClusterTest(output)
         }
     }
 
-    /// <summary>Where ana lives, which is in geneva.</summary>
+    /// <summary>Returns ana's instance and node, and asserts that they are in geneva.</summary>
     private async Task<(string Instance, Node Node)> HomeAsync()
     {
         var user = Assert.Single((await Asked.CliJson("user", "list")).Ok().Json.GetProperty("users").EnumerateArray());

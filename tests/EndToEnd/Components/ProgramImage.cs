@@ -3,7 +3,10 @@ using Pryvd.Tests.Agent.Drivers.Containers;
 
 namespace EndToEnd.Components;
 
-/// <summary>An image with this machine's PostgreSQL and Redis, a shell and a web server: real programs where no registry can be reached.</summary>
+/// <summary>
+/// Builds an image from this machine's PostgreSQL and Redis, a shell and a web server, so that tests can run real programs
+/// without a registry.
+/// </summary>
 internal static class ProgramImage
 {
     private const string Script = """

@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>R11: a compose project on a real container engine, from one version to the next and back.</summary>
+/// <summary>R11: a compose project on a real container engine is updated and rolled back.</summary>
 public sealed class ProjectChangesTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string Service = "{ image: 'localhost/tiny:1', command: [sh, -c, 'echo $$DB_PASSWORD$$GREETING >>/data/seen; exec sleep 1000'], environment: [DB_PASSWORD, GREETING], restart: always, stop_grace_period: 100ms, volumes: ['SOURCE:/data'] }";
@@ -26,7 +26,10 @@ public sealed class ProjectChangesTests(ITestOutputHelper output) : ClusterTest(
         Assert.Contains("localhost/tiny:1", podman.Run("ps", "--format", "{{.Image}}"), StringComparison.Ordinal);
     }
 
-    /// <summary>It was started with 'docker compose --env-file', or by somebody whose variables sudo dropped.</summary>
+    /// <summary>
+    /// The containers' variables differ from .env, as they do after 'docker compose --env-file', or when sudo drops the
+    /// operator's variables.
+    /// </summary>
     [ContainerFact]
     public async Task A_project_is_taken_over_with_the_variables_that_its_containers_have()
     {
@@ -59,6 +62,6 @@ public sealed class ProjectChangesTests(ITestOutputHelper output) : ClusterTest(
         (await Nodes[0].Cli("component", "apply", $"{folder}/compose.yaml", "--yes", "--timeout", "60s")).Ok();
     }
 
-    /// <summary>What the program of a service wrote at each start.</summary>
+    /// <summary>Returns the values that a service's program wrote at each start.</summary>
     private string Seen(string home) => string.Join(' ', File.ReadAllLines(Path.Combine(Nodes[0].DataDir, "homes", home, "seen")));
 }

@@ -2,12 +2,15 @@ using EndToEnd.Faults.Lab;
 
 namespace EndToEnd.Components;
 
-/// <summary>A test with the real Pryv.io, which is no part of this project: PRYV_CORE names its archive, as examples/pryv.io/README.md makes it.</summary>
+/// <summary>
+/// A test that needs the real Pryv.io, which is not part of this project. PRYV_CORE names its archive; examples/pryv.io/README.md
+/// explains how to build it.
+/// </summary>
 public sealed class PryvFactAttribute : FactAttribute
 {
     public PryvFactAttribute() => Skip = File.Exists(Archive)
         ? LabNeeds.WhyNot(["ip", "nft", "nginx", "python3", "curl", "restic"])
-        : $"there is no Pryv.io at '{Archive}': make e2e-pryv PRYV_CORE=core.tar.gz, with the archive that examples/pryv.io/README.md makes";
+        : $"no Pryv.io archive at '{Archive}': build one as examples/pryv.io/README.md describes, and run make e2e-pryv PRYV_CORE=core.tar.gz";
 
     public static string Archive => Environment.GetEnvironmentVariable("PRYV_CORE") ?? "";
 }

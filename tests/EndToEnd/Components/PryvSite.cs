@@ -5,17 +5,17 @@ using EndToEnd.Harness;
 
 namespace EndToEnd.Components;
 
-/// <summary>Pryv.io as its example installs it, on machines of their own, and people who use it from one more.</summary>
+/// <summary>Pryv.io, installed as in its example on separate machines, with clients on one more machine.</summary>
 internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machines)
 {
     private const string Domain = "pryv.example";
     private const UnixFileMode Readable = (UnixFileMode)0b110_100_100;
     private const UnixFileMode Program = (UnixFileMode)0b111_101_101;
 
-    /// <summary>For the archive, and for cores that start one after the other on a busy machine.</summary>
+    /// <summary>Allows for uploading the archive, and for cores that start one at a time on a busy machine.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
-    /// <summary>A machine with much else to do writes some thirty events a second.</summary>
+    /// <summary>A busy machine writes only about thirty events per second.</summary>
     private static readonly TimeSpan LongPatience = TimeSpan.FromMinutes(15);
 
     private static readonly string[] Hosts = ["reg", "access", .. Enumerable.Range(0, 5).Select(core => $"core-{core}")];
@@ -24,7 +24,7 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
 
     private string Certificate => Path.Combine(Folder, "site.pem");
 
-    /// <summary>Machines that find the host names, as they would in public DNS.</summary>
+    /// <summary>Forms a cluster of machines that resolve the site's host names, as they would through public DNS.</summary>
     public static async Task FormAsync(TestCluster nodes, LabNetwork network, int machines)
     {
         var names = Path.GetTempFileName();
@@ -35,10 +35,10 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
         File.Delete(names);
     }
 
-    /// <summary>The steps of the example's page.</summary>
+    /// <summary>Follows the steps in the example's README.</summary>
     public async Task InstallAsync(int cores)
     {
-        // Components with users of their own reach their folders.
+        // Components that run as their own users must be able to reach their folders.
         File.SetUnixFileMode(Path.GetFullPath(nodes[0].PathOf("..")), Program);
         Directory.CreateDirectory(Folder);
         Shell.Run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", $"{Certificate}.key", "-out", Certificate, "-subj", $"/CN={Domain}", "-addext", $"subjectAltName=DNS:{Domain},DNS:*.{Domain}");
@@ -54,7 +54,7 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
         await ApplyAsync(cores);
     }
 
-    /// <summary>Gives the example to the cluster, and waits until all is healthy.</summary>
+    /// <summary>Applies the example and waits until everything is healthy.</summary>
     public async Task ApplyAsync(int cores, Func<string, string>? edit = null)
     {
         foreach (var file in Directory.EnumerateFiles(Path.GetDirectoryName(ExampleTests.Example("pryv.io", "pryv"))!))
@@ -68,11 +68,14 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
         await RunAsync("component", "apply", Path.Combine(Folder, "pryv.yaml"), ExampleTests.Example("https"), "--yes", "--timeout", "5m");
     }
 
-    /// <summary>Waits until each core says this of itself. Cores read their configuration when they start, one after the other.</summary>
+    /// <summary>
+    /// Waits until the service info of every core contains the text. Cores read their configuration at startup and restart one at
+    /// a time.
+    /// </summary>
     public Task SaysAsync(int cores, string text) => Until.Holds($"all cores say {text}", () => Task.FromResult(Enumerable.Range(0, cores).All(core =>
         Shell.TryRun("nsenter", [$"--net={network.Namespace(machines)}", "curl", "-s", "--max-time", "5", "--cacert", Certificate, "--resolve", $"core-{core}.{Domain}:443:10.77.0.1", $"https://core-{core}.{Domain}/service/info"]).Text.Contains(text, StringComparison.Ordinal))), Patience);
 
-    /// <summary>A command that may take minutes.</summary>
+    /// <summary>Runs a CLI command that may take minutes.</summary>
     public async Task RunAsync(params string[] words)
     {
         using var process = PryvdProgram.Start([.. words, "--socket", nodes.Running.First().Socket]);
@@ -82,10 +85,10 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
         new CommandResult($"pryvd {string.Join(' ', words)}", process.ExitCode, await output, await error).Ok();
     }
 
-    /// <summary>The core on which the new user lives.</summary>
+    /// <summary>Registers a user and returns the user's core.</summary>
     public string Register(string user) => Client("register", user).Trim();
 
-    /// <summary>Fails unless each event that the user was told of is there once.</summary>
+    /// <summary>Fails unless each acknowledged event of the user is stored exactly once.</summary>
     public string Check(string user) => Client("check", user, EventsOf(user)).Trim();
 
     public void Fill(string user, int events)
@@ -94,19 +97,21 @@ internal sealed class PryvSite(TestCluster nodes, LabNetwork network, int machin
         Assert.True(filling.WaitForExit(LongPatience) && filling.ExitCode == 0, $"{user} could not write {events} events");
     }
 
-    /// <summary>For all that the user has.</summary>
+    /// <summary>Returns an access token for all of the user's data.</summary>
     public string Token(string user) => Client("token", user).Trim();
 
-    /// <summary>What the user's own name and each core answer to the token: a number of events, or a status.</summary>
+    /// <summary>
+    /// Reads with the token from the user's own host name and from each core. Each answer is an event count or an HTTP status.
+    /// </summary>
     public string Read(string user, string token) => Client("read", user, token).Trim();
 
-    /// <summary>As the admin interface of Pryv.io does.</summary>
+    /// <summary>Deletes an account through the admin interface of Pryv.io.</summary>
     public async Task DeleteAccountAsync(string user) => Client("delete", user, (await nodes[0].Cli("var", "get", "pryv.admin_key", "--reveal")).Ok().Out.Trim());
 
-    /// <summary>Writes for the user until it is ended.</summary>
+    /// <summary>Starts a process that writes events for the user until it is killed.</summary>
     public Process Write(string user) => Process.Start(new ProcessStartInfo("nsenter", Words("write", user, EventsOf(user))) { RedirectStandardOutput = true })!;
 
-    /// <summary>The longest time without an acknowledged write since then.</summary>
+    /// <summary>Returns the longest time without an acknowledged write since the given time.</summary>
     public TimeSpan Pause(string user, DateTimeOffset since)
     {
         var times = File.ReadLines(EventsOf(user)).Select(line => long.Parse(line.Split(' ')[0], CultureInfo.InvariantCulture)).Where(time => time >= since.ToUnixTimeMilliseconds()).ToList();

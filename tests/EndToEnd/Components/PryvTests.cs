@@ -5,7 +5,10 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>The example for operators of Pryv.io, with the real product on three machines. Every event that a user was told of is looked for after each step.</summary>
+/// <summary>
+/// The Pryv.io example with the real product on three machines. After each step, the tests check that every acknowledged event is
+/// still there.
+/// </summary>
 [Trait("Category", "Pryv")]
 [Trait("Length", "Long")]
 public sealed class PryvTests(ITestOutputHelper output) : ClusterTest(output)
@@ -13,7 +16,7 @@ public sealed class PryvTests(ITestOutputHelper output) : ClusterTest(output)
     private const int Machines = 3;
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
-    /// <summary>For which a user who moves cannot write, however many events there are.</summary>
+    /// <summary>Maximum time for which a user cannot write during a move, regardless of the number of events.</summary>
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
 
     private PryvSite _site = null!;
@@ -46,7 +49,7 @@ public sealed class PryvTests(ITestOutputHelper output) : ClusterTest(output)
         _site.Fill("celia", 10);
         await Until.Holds("the cluster knows where all live", async () => (await HomeOfAsync("annie")).Length > 0 && (await HomeOfAsync("celia")).Length > 0, Patience);
 
-        // The stand-in for the platform database is on the first machine, which stays.
+        // The first machine must survive, because it runs the stand-in for the platform database.
         var home = await HomeOfAsync("annie");
         var target = (await NodesOfCoresAsync()).First(core => core.Key != home && core.Value != Nodes[0].Name).Key;
         var pause = await WhileWritingAsync("annie had moved with 10,000 events", async () =>
@@ -70,7 +73,9 @@ public sealed class PryvTests(ITestOutputHelper output) : ClusterTest(output)
         Output.WriteLine(_site.Check("benno"));
     }
 
-    /// <summary>A machine with users on it is gone for good. Nobody writes since the backup, so it has all events.</summary>
+    /// <summary>
+    /// Permanently loses a machine that has users. Nothing was written since the backup, so the backup has all events.
+    /// </summary>
     private async Task LoseAMachineAsync(string core)
     {
         var node = (await NodesOfCoresAsync())[core];
@@ -102,8 +107,8 @@ public sealed class PryvTests(ITestOutputHelper output) : ClusterTest(output)
         await PryvSite.FormAsync(Nodes, network, Machines);
     }
 
-    /// <summary>Does something while two users write, and looks for their events.</summary>
-    /// <returns>The longest time for which one of them could not write.</returns>
+    /// <summary>Runs an action while two users write, and then checks their events.</summary>
+    /// <returns>The longest time for which one of the users could not write.</returns>
     private async Task<TimeSpan> WhileWritingAsync(string what, Func<Task> act)
     {
         string[] users = ["annie", "benno"];

@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>S2: a component takes users by itself, and its hook tells the cluster of them.</summary>
+/// <summary>S2: a component registers users on its own, and its users hook reports them to the cluster.</summary>
 public sealed class RegisteredUserTests(ITestOutputHelper output) : ClusterTest(output)
 {
     [Fact]
@@ -13,7 +13,7 @@ public sealed class RegisteredUserTests(ITestOutputHelper output) : ClusterTest(
         await Nodes.FormOneAsync();
         var (users, file) = (Nodes[0].PathOf("users"), Nodes[0].PathOf("shop.yaml"));
 
-        // Two names at a time, so that the node has to ask again.
+        // The hook returns two names at a time, so that the node has to call it again.
         await File.WriteAllTextAsync(users, "ana\nben\ncarl@example.com\nno name\n");
         await File.WriteAllTextAsync(file, $$"""
             component: shop
@@ -31,7 +31,7 @@ public sealed class RegisteredUserTests(ITestOutputHelper output) : ClusterTest(
         Assert.Equal("shop/1", await HomeAsync("zoe"));
     }
 
-    /// <summary>Lists of many users take a while.</summary>
+    /// <summary>Listing many users takes time, so a user can be removed during the listing.</summary>
     [Fact]
     [Trait("requirement", "S9")]
     public async Task S9_whoever_is_removed_while_a_component_lists_its_users_does_not_come_back()

@@ -5,14 +5,16 @@ using Pryvd.Tests.House;
 namespace EndToEnd.Components;
 
 /// <summary>
-/// A day's work with every command that the former release had. In a cluster of both versions each does what it did, whichever program gives it and whichever
-/// version leads.
+/// A typical day's work that uses every command of the previous release. In a mixed-version cluster each command must behave as
+/// before, whichever version runs the CLI and whichever version leads.
 /// </summary>
 internal sealed class ReleasedDay(TestCluster nodes, Action<string> say)
 {
     private const string Release = "tests/Pryvd.Tests/Cli/released/653fd507.txt";
 
-    /// <summary>By the exit code with which each ends; words in braces stand for what is known only then.</summary>
+    /// <summary>
+    /// Each command with its expected exit code. Names in braces are placeholders that are filled in at run time.
+    /// </summary>
     private static readonly (int Code, string Line)[] Work =
     [
         (0, "status"), (0, "version"), (0, "var set day=1 other=2"), (0, "var get day"), (0, "var list"), (0, "var history day"), (0, "var resolve --node {node}"), (0, "var export"), (0, "var import {vars}"),
@@ -34,7 +36,7 @@ internal sealed class ReleasedDay(TestCluster nodes, Action<string> say)
         (0, "raft peers"), (0, "raft digest"), (0, "raft transfer"), (0, "snapshot save {snapshot}"), (0, "snapshot inspect {snapshot}"), (0, "component delete nightly --yes"),
     ];
 
-    /// <summary>What asks no cluster, makes or ends one, never ends itself, or needs what went wrong before.</summary>
+    /// <summary>Commands that need no cluster, create or dissolve one, never exit, or need an earlier failure.</summary>
     private static readonly string[] Elsewhere =
     [
         "check-config", "completion", "context add", "context list", "context remove", "context use", "dev", "guard", "run", "init", "join", "leave", "node decommission", "raft recover", "raft remove", "snapshot restore",
@@ -44,16 +46,16 @@ internal sealed class ReleasedDay(TestCluster nodes, Action<string> say)
 
     private int _turns;
 
-    /// <summary>Commands that the release had, and that stand in neither list.</summary>
+    /// <summary>Returns the commands of the release that are in neither list.</summary>
     public static IEnumerable<string> Untried()
     {
         var paths = File.ReadLines(Path.Combine(Repository.Root, Release)).Where(line => line[0] != '-' && !line.Contains(" -", StringComparison.Ordinal)).ToList();
         return paths.Where(path => !paths.Exists(other => other.StartsWith(path + " ", StringComparison.Ordinal)) && !Elsewhere.Contains(path) && !Array.Exists(Work, step => $"{step.Line} ".StartsWith(path + " ", StringComparison.Ordinal)));
     }
 
-    /// <param name="at">Whose daemon is asked.</param>
-    /// <param name="program">That asks; null for the one under test.</param>
-    /// <returns>What did not do what it did in the release.</returns>
+    /// <param name="at">The node whose daemon receives the commands.</param>
+    /// <param name="program">The CLI executable, or null for the one under test.</param>
+    /// <returns>The commands that exited with an unexpected code.</returns>
     public async Task<IReadOnlyList<string>> LiveAsync(Harness.Node at, string? program)
     {
         var (turn, failures, id) = (++_turns, new List<string>(), "");
@@ -75,7 +77,7 @@ internal sealed class ReleasedDay(TestCluster nodes, Action<string> say)
         return failures;
     }
 
-    /// <summary>Of a list the newest has it.</summary>
+    /// <summary>Returns the id in the JSON output. For a list of jobs, returns the id of the newest job.</summary>
     private static string IdIn(string json)
     {
         var root = JsonDocument.Parse(json).RootElement;

@@ -5,16 +5,21 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>S3: users and instances leave a machine that is busy, and everybody can see why. Each daemon reads the load of its machine from a file of the test.</summary>
+/// <summary>
+/// S3: users and instances are moved off a busy machine, and the reason is shown everywhere. Each daemon reads its machine's load
+/// from a file that the test controls.
+/// </summary>
 public sealed class ReliefTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    /// <summary>Its own load for a daemon, in a file beside its data.</summary>
+    /// <summary>Gives each daemon its own /proc/loadavg, backed by a file next to its data folder.</summary>
     private static readonly Habitat Machine = new()
     {
         Entrance = ["/usr/bin/unshare", "--mount", "/bin/sh", "-c", "load=${4%/data}/load; echo 0.1 >$load; mount --bind $load /proc/loadavg; exec \"$@\"", "sh"],
     };
 
-    /// <summary>A node has to be short for a minute, and an instance leaves it a minute after the user has.</summary>
+    /// <summary>
+    /// A node must be short of resources for a minute before a user is moved, and an instance is moved a minute after that.
+    /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
     private const string Keeper = """

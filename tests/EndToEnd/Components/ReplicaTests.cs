@@ -11,7 +11,7 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private static readonly TimeSpan Dead = TimeSpan.FromSeconds(3);
 
-    /// <summary>H3: a follower serves within the dead timeout and this.</summary>
+    /// <summary>H3: a follower must take over within the dead timeout plus this margin.</summary>
     private static readonly TimeSpan Allowed = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
@@ -42,7 +42,10 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         await Nodes.SameDigestAsync();
     }
 
-    /// <summary>H3: each machine in turn, then all at once. In the end those of the followers are back first, and one of them takes over where they know how far they are.</summary>
+    /// <summary>
+    /// H3: each machine loses power in turn, then all at once. In the last round the followers' machines return first, and one of
+    /// them takes over, if the database knows its position at rest.
+    /// </summary>
     [DatabaseFact]
     [Trait("Length", "Long")]
     [Trait("requirement", "H3")]
@@ -75,7 +78,7 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         }
     }
 
-    /// <summary>The last machine is back only when writes are taken again.</summary>
+    /// <summary>Kills the machines. The last one is restarted only after writes are accepted again.</summary>
     private async Task LosePowerAsync(IDatabase database, Writer writer, IReadOnlyList<EndToEnd.Harness.Node> victims)
     {
         await writer.AcknowledgedAfterAsync(Stopwatch.GetTimestamp(), Patience);
@@ -97,7 +100,10 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         await WholeAsync(database);
     }
 
-    /// <summary>S5: both are saved while they are written to. The primary gets the data of the backup, and followers that had newer data follow it anew.</summary>
+    /// <summary>
+    /// S5: both databases are backed up during writes. The restore gives the primary the backup's data, and followers with newer
+    /// data resynchronize from it.
+    /// </summary>
     [DatabaseFact]
     [Trait("Length", "Long")]
     [Trait("requirement", "S5")]
@@ -146,7 +152,7 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         }
     }
 
-    /// <summary>PostgreSQL runs as a user of its own, which has to get to its home, and has a password.</summary>
+    /// <summary>PostgreSQL runs as its own user, which must be able to reach its home, and needs a password.</summary>
     private async Task PrepareAsync()
     {
         File.SetUnixFileMode(Path.GetFullPath(Nodes[0].PathOf("..")), (UnixFileMode)0b111_101_101);
@@ -169,7 +175,7 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         var victim = Nodes.Nodes.Single(node => node.Name == former.Node);
         if (await Nodes.LeaderAsync() == victim)
         {
-            // An election has a time of its own.
+            // Move leadership away first, so that an election does not count towards the failover time.
             (await victim.Cli("raft", "transfer", Nodes.Others(victim)[0].Name)).Ok();
         }
 
@@ -187,9 +193,9 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         var there = await database.ReadAsync(target.Address, target.Port);
         Assert.DoesNotContain(writer.Acknowledged, number => !there.Contains(number));
         Output.WriteLine($"{database.Component}: {writer.Acknowledged.Count} writes were acknowledged, and all are there");
-        Assert.Contains("it is the furthest copy, at position", (await Nodes.Running.First().CliJson("event", "list")).Ok().Out, StringComparison.Ordinal);
+        Assert.Contains("it is the most up-to-date copy, at position", (await Nodes.Running.First().CliJson("event", "list")).Ok().Out, StringComparison.Ordinal);
 
-        // Who was the primary follows, and has what was written without it.
+        // The old primary becomes a follower and gets the writes that it missed.
         await victim.StartAsync();
         await Nodes.VotersAsync(3);
         await WholeAsync(database);
@@ -197,7 +203,10 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         await Until.Holds($"{former.Id} has all that {database.Component} has", async () => (await ReadAsync(database, former)).SetEquals(there), Patience);
     }
 
-    /// <summary>Before maintenance a person gives the role to another copy, or drains the node, which does it. Clients only wait a moment.</summary>
+    /// <summary>
+    /// Before maintenance, an operator switches the primary role to another copy, or drains the node, which does the same.
+    /// Clients only wait briefly.
+    /// </summary>
     private async Task SwitchOverAsync(IDatabase database, bool isDrained)
     {
         var (former, heir) = (await PrimaryAsync(database), (await CopiesAsync(database)).First(copy => copy.Role == "follower"));
@@ -244,7 +253,7 @@ public sealed class ReplicaTests(ITestOutputHelper output) : ClusterTest(output)
         instance.GetProperty("id").GetString()!, instance.GetProperty("node").GetString() ?? "", instance.GetProperty("role").GetString() ?? "", instance.GetProperty("state").GetString()!,
         instance.GetProperty("address").GetString() ?? "", instance.GetProperty("ports").EnumerateObject().Select(port => port.Value.GetInt32()).FirstOrDefault());
 
-    /// <summary>In the checkout that the tests were built from.</summary>
+    /// <summary>Returns the path of an example in the checkout that the tests were built from.</summary>
     private static string Example(string path)
     {
         for (var at = new DirectoryInfo(AppContext.BaseDirectory); at is not null; at = at.Parent)

@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>R5: a component is restarted under requests.</summary>
+/// <summary>R5: a component is restarted while it serves requests.</summary>
 public sealed class RestartTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -44,7 +44,7 @@ public sealed class RestartTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal(2, before.Count);
         Assert.Empty(before.Intersect(Runs()));
 
-        // The same requests do see it when both are down.
+        // Check that these requests do detect when both instances are down.
         (await Nodes[1].Cli("component", "restart", "pair", "--all-at-once", "--detach")).Ok();
         await Until.Holds("both are down", async () => !await AnyAsync(http, urls), Patience);
     }
@@ -57,7 +57,10 @@ public sealed class RestartTests(ITestOutputHelper output) : ClusterTest(output)
         return [.. reply.Component.Instances.Select(instance => new Uri($"http://{instance.Address}:{instance.Ports["http"]}/"))];
     }
 
-    /// <summary>Asks one after the other, as a client does that tries again elsewhere; the first again at last, since it may have come back meanwhile.</summary>
+    /// <summary>
+    /// Tries each instance in turn, like a client that retries elsewhere. Tries the first one again at the end, because it may
+    /// have come back in the meantime.
+    /// </summary>
     private static async Task<bool> AnyAsync(HttpClient http, IReadOnlyList<Uri> urls)
     {
         foreach (var url in urls.Append(urls[0]))

@@ -5,10 +5,13 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>S9: in whatever way data comes back, all who live there have theirs, and nobody who was deleted meanwhile is in it. The file of a user says how manieth person has the name.</summary>
+/// <summary>
+/// S9: however data is brought back, current users keep their data and users removed in the meantime do not reappear. A user's
+/// file contains 1 for the first owner of the name and 2 for the second.
+/// </summary>
 public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    /// <summary>Does not start on data with the file <c>bad</c>.</summary>
+    /// <summary>A component that fails to start if its data contains the file <c>bad</c>.</summary>
     private const string Keeper = """
         component: keeper
         command: [sh, -c, 'test ! -e "$PRYVD_DATA/bad" && exec sleep 100000']
@@ -33,10 +36,10 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
         (await AdoptAsync()).Ok();
         await HasAsync("ana 1", "cleo 2");
 
-        // Without the marker only a person knows how old it is.
+        // Without the marker, only the operator knows the age of the data.
         await TakeAwayAsync();
         File.Delete(Nodes[0].PathOf("away/.pryvd-home"));
-        (await AdoptAsync()).Refused(5, "what it has of cleo, dora may be of somebody who had the name before", "--as-of");
+        (await AdoptAsync()).Refused(5, "its data of cleo, dora may belong to a previous owner of the name", "--as-of");
         (await AdoptAsync("--as-of", "1s")).Ok();
         await HasAsync("ana 1", "cleo 2");
 
@@ -65,11 +68,11 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
         File.Delete(Path.Combine(Assert.Single(await HomesAsync()), "bad"));
         await ChangeAsync();
 
-        // What the instance has after a restore can be older than what it left where it was before.
+        // The old home from the move is still there. Restored data can be older than that home.
         Assert.Single(Directory.GetDirectories(former, "0.moved-*"));
 
-        // The newest does not start, so the data that was there comes back.
-        (await Nodes[0].Cli("backup", "restore", "keeper/0", "--yes", "--timeout", "40s")).Refused(1, "has its former data again");
+        // The instance fails to start with the newest backup, so the restore is rolled back.
+        (await Nodes[0].Cli("backup", "restore", "keeper/0", "--yes", "--timeout", "40s")).Refused(1, "has its previous data again");
         await HasAsync("ana 1", "cleo 2", "dora 2");
         (await Nodes[0].Cli("backup", "restore", "keeper/0", "--at", $"{good:O}", "--yes", "--timeout", "40s")).Ok();
         await HasAsync("ana 1", "cleo 2");
@@ -84,7 +87,7 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
         await HasAsync("ana 1", "cleo 2", "dora 2");
     }
 
-    /// <summary>The test copies the data, as databases do.</summary>
+    /// <summary>The test writes to all copies itself, in place of a database's replication.</summary>
     [Fact]
     [Trait("requirement", "S9")]
     public async Task S9_a_copy_that_takes_over_keeps_who_lives_there()
@@ -93,7 +96,7 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
         await ApplyAsync($"{Keeper}  position: [echo, '1']\nreplicas: 2\n");
         await BeginAsync();
 
-        // While it stands still nobody can delete their data, so that is done at its next start.
+        // The data cannot be deleted while the instance is stopped, so it is deleted at the next start.
         (await Nodes[0].Cli("component", "stop", "keeper")).Ok();
         await StateAsync("stopped");
         (await Nodes[0].Cli("user", "remove", "dora")).Ok();
@@ -108,12 +111,12 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
         await StateAsync("healthy");
         Assert.NotEqual(primary, (await InstanceAsync()).GetProperty("id").GetString());
 
-        // Whoever is taken for somebody else is deleted at the next look.
+        // Wait for another check, which would delete any user who is mistaken for a previous owner of the name.
         await NotedAsync();
         await HasAsync("ana 1", "ben 1", "cleo 2", "dora 2");
     }
 
-    /// <summary>Of the three names with data, the second person has one.</summary>
+    /// <summary>Adds four users with data. The name cleo already belongs to its second owner.</summary>
     private async Task BeginAsync()
     {
         (await Nodes[0].Cli("user", "add", "ana", "ben", "cleo", "dora", "--to", "keeper/0")).Ok();
@@ -127,7 +130,7 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
         await NotedAsync();
     }
 
-    /// <summary>One is deleted, and one name is given to somebody else.</summary>
+    /// <summary>Erases one user, and gives another user's name to a new owner.</summary>
     private async Task ChangeAsync()
     {
         (await Nodes[0].Cli("user", "erase", "ben", "--yes", "--timeout", "40s")).Ok();
@@ -140,7 +143,7 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
         }
     }
 
-    /// <summary>Returns when the data says of all who are there now that what it has of them is theirs.</summary>
+    /// <summary>Waits until each home's marker records that the data under the current users' names belongs to them.</summary>
     private async Task NotedAsync()
     {
         var homes = await HomesAsync();
@@ -159,7 +162,7 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
         }
     }
 
-    /// <summary>What it has when it serves.</summary>
+    /// <summary>Waits until the instance is healthy, and asserts which users' data it has.</summary>
     private async Task HasAsync(params string[] people)
     {
         await StateAsync("healthy");
@@ -193,7 +196,7 @@ public sealed class ReturnedPeopleTests(ITestOutputHelper output) : ClusterTest(
     private async Task<IReadOnlyList<string>> HomesAsync() =>
         [.. (await InstancesAsync()).Select(held => Path.Combine(Nodes.Nodes.Single(node => node.Name == held.GetProperty("node").GetString()).DataDir, "homes", held.GetProperty("id").GetString()!))];
 
-    /// <summary>The copy that takes writes.</summary>
+    /// <summary>Returns the copy that accepts writes.</summary>
     private async Task<JsonElement> InstanceAsync() => (await InstancesAsync()).First(held => held.GetProperty("role").GetString() != "follower");
 
     private async Task<IReadOnlyList<JsonElement>> InstancesAsync() =>

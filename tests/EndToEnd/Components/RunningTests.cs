@@ -25,13 +25,13 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
         node.Kill();
         Assert.All(before[node.Name], pid => Assert.True(NodeProcesses.IsAlive(pid)));
         await node.StartAsync();
-        var found = await Until.Holds("the daemon finds what runs", () => Task.FromResult(node.Log.Read().Any(l => l.Contains("was found and goes on", StringComparison.Ordinal))));
+        var found = await Until.Holds("the daemon finds its running instances", () => Task.FromResult(node.Log.Read().Any(l => l.Contains("was found and keeps running", StringComparison.Ordinal))));
         Measured("from the answering socket to the runs found again", found);
         Assert.True(found < TimeSpan.FromSeconds(10), "the machine may be busy; the measured time is for the reader");
         await HealthyAsync("web", 3);
         Assert.Equal(before[node.Name], NodeProcesses.Components(node));
 
-        // A planned stop leaves it running, too.
+        // A planned stop of the daemon also leaves the instances running.
         Assert.Equal(0, await node.TerminateAsync());
         Assert.Equal(before[node.Name], NodeProcesses.Components(node));
         await node.StartAsync();
@@ -169,7 +169,7 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
         await Until.Holds("crash/0 is in a crash loop", async () => (await InstancesAsync("crash")).Any(i => i.GetProperty("state").GetString() == "crash_loop"), Patience);
 
         var instance = (await InstancesAsync("crash")).Single();
-        Assert.Contains("exit code 3", instance.GetProperty("detail").GetString(), StringComparison.Ordinal);
+        Assert.Contains("exited with code 3", instance.GetProperty("detail").GetString(), StringComparison.Ordinal);
         (await Nodes[0].Cli("component", "delete", "crash", "--yes")).Ok();
         await Until.Holds("nothing of it is left", async () => (await Nodes[0].Cli("component", "show", "crash")).ExitCode == 4, Patience);
     }
@@ -189,7 +189,10 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
         return shown.ExitCode == 0 ? [.. shown.Json.GetProperty("component").GetProperty("instances").EnumerateArray()] : [];
     }
 
-    /// <summary>A component whose artifact is a script that lives until it is ended, and is well once it has written into its folder.</summary>
+    /// <summary>
+    /// Writes a component whose artifact is a script that runs until it is stopped. It is healthy once it has written a file into
+    /// its data folder.
+    /// </summary>
     private string Web(string name, int count, string home, string every = "500ms", string command = "bin/serve")
     {
         var folder = Directory.CreateDirectory(Nodes[0].PathOf(name)).FullName;
@@ -213,7 +216,7 @@ public sealed class RunningTests(ITestOutputHelper output) : ClusterTest(output)
         return yaml;
     }
 
-    /// <summary>Made once: an archive made again is another artifact.</summary>
+    /// <summary>Creates the archive only once, because a rebuilt archive would be a different artifact.</summary>
     private static void Archive(string path)
     {
         if (File.Exists(path))

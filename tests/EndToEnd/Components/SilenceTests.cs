@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>H6: silence of much of the cluster at once is taken for a fault of the listener.</summary>
+/// <summary>H6: if much of the cluster stops reporting at once, the leader suspects its own network.</summary>
 [Trait("Category", "Net")]
 [Trait("Length", "Long")]
 public sealed class SilenceTests(ITestOutputHelper output) : BeatingTest(output)
@@ -29,17 +29,17 @@ public sealed class SilenceTests(ITestOutputHelper output) : BeatingTest(output)
 
         silent.ForEach(node => node.Pause());
         var leader = await Nodes.LeaderAsync();
-        await Until.Holds("the leader says that it pauses", () => Task.FromResult(leader.Log.Holds("fell silent at once")));
+        await Until.Holds("the leader logs that it pauses failure detection", () => Task.FromResult(leader.Log.Holds("stopped reporting at once")));
         var pausedAt = Beats.Now;
         await Until.Holds("three dead timeouts have passed", async () =>
         {
-            Assert.All(silent, node => Assert.True(StateAsync(leader, node).Result is "ready" or "", $"{node.Name} was called silent"));
+            Assert.All(silent, node => Assert.True(StateAsync(leader, node).Result is "ready" or "", $"{node.Name} was marked unreachable or dead"));
             return await Task.FromResult(Beats.Now - pausedAt > 3 * Dead.TotalNanoseconds);
         });
-        Assert.Contains("no node is called silent now", await NextAsync(leader, gone.Instance), StringComparison.Ordinal);
+        Assert.Contains("detection of unresponsive nodes is paused", await NextAsync(leader, gone.Instance), StringComparison.Ordinal);
         Assert.All(Beats.Lives(Leased), life => Assert.DoesNotContain(Beats.Lives(Leased), other => other.Instance == life.Instance && other.Node != life.Node));
 
-        // One stays away: now it is the one that is dead.
+        // Resume all but one node. That node is now marked dead.
         silent.Skip(1).ToList().ForEach(node => node.Resume());
         await ElsewhereAsync(gone.Instance, silent[0]);
         await Until.Holds("it is dead", async () => await StateAsync(leader, silent[0]) == "dead");
@@ -51,7 +51,7 @@ public sealed class SilenceTests(ITestOutputHelper output) : BeatingTest(output)
         Assert.All(lives, life => Assert.True(NodeProcesses.IsAlive(life.Pid)));
     }
 
-    /// <summary>Four nodes that do not vote.</summary>
+    /// <summary>Returns four nodes that are not voters.</summary>
     private async Task<List<Node>> SilentAsync()
     {
         var members = (await Nodes[0].StatusAsync()).Members;

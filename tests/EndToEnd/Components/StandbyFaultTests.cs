@@ -9,8 +9,9 @@ using Xunit.Abstractions;
 namespace EndToEnd.Components;
 
 /// <summary>
-/// S8, invariant 13: a database writes all the time, and whoever takes part in a round is killed at each step of it. The copy always opens and has all that was acknowledged before its
-/// moment, nothing stays held, and the next rounds are whole.
+/// S8, invariant 13: a database writes continuously, and each participant in a sync round is killed at each step of the round.
+/// The standby copy must always open and contain every write acknowledged before its snapshot time, nothing may stay paused, and
+/// later rounds must complete.
 /// </summary>
 public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(output)
 {
@@ -21,10 +22,10 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
     private static readonly string Program = Path.Combine(Repository.Root, "tests/EndToEnd/Components/writing_programs.py");
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    /// <summary>Where time is short, two nodes and one database are enough: nobody waits for an election.</summary>
+    /// <summary>A short run uses only two nodes and one database, so that it does not wait for elections.</summary>
     private static readonly bool IsShort = Number("STANDBY_SEEDS", or: FaultsInCi) == FaultsInCi;
 
-    /// <summary>One outlives its guard, the other one is on a lease and ends with it.</summary>
+    /// <summary>"loose" outlives its guard. "leased" has a lease and is killed together with its guard.</summary>
     private static readonly string[] Databases = IsShort ? ["loose"] : ["loose", "leased"];
 
     private enum Victim
@@ -54,13 +55,13 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
         await BeginAsync();
         for (var seed = first; seed < first + count; seed++)
         {
-            // Seven and four have no common divisor, so 28 seeds are each victim at each step.
+            // Seven and four are coprime, so 28 consecutive seeds cover every victim at every step.
             var (victim, step, database) = ((Victim)(seed % 7), (Step)(seed % 4), Databases[seed / 2 % Databases.Length]);
             var delay = new Random(seed).Next(MostDelayMs);
             Output.WriteLine($"SEED={seed}: {victim} dies {delay} ms after {step}, in a round of {database}");
             var began = Stopwatch.GetTimestamp();
             await BefallAsync(victim, step, database, delay);
-            Measured("all was well again after", Stopwatch.GetElapsedTime(began));
+            Measured("recovery took", Stopwatch.GetElapsedTime(began));
         }
     }
 
@@ -139,7 +140,10 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
         _ => pair.Keeper,
     };
 
-    /// <summary>Returns when a round that begins now has come to the step. One that has nothing to copy has no steps, but these databases write all the time.</summary>
+    /// <summary>
+    /// Waits until a new round reaches the step. A round with nothing to copy has no steps, but these databases write
+    /// continuously.
+    /// </summary>
     private static async Task ReachAsync(Pair pair, Step step)
     {
         var (held, began) = (Path.Combine(pair.Home.DataDir, "guard/held"), DateTime.UtcNow);
@@ -157,22 +161,23 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
         }
     }
 
-    /// <summary>Steps are short, so this looks as often as it can.</summary>
+    /// <summary>Polls as fast as possible, because the steps are short.</summary>
     private static Task ReachAsync(Step step, Func<bool> isReached) =>
         Until.Holds($"a round has come to the step {step}", () => Task.FromResult(isReached()), Patience, TimeSpan.FromMilliseconds(1));
 
-    private static async Task RequireNewerAsync(Pair pair, long after) => await Until.Holds($"a round of {pair.Database} is whole", () => Task.FromResult(Whole(pair.Folder)?.MomentMs > after), Patience);
+    private static async Task RequireNewerAsync(Pair pair, long after) => await Until.Holds($"a round of {pair.Database} is complete", () => Task.FromResult(Whole(pair.Folder)?.MomentMs > after), Patience);
 
     private async Task RequireWholeAsync(Pair pair)
     {
-        // A round changes the other tree alone; so a tree that is still the whole one after it was copied did not change meanwhile.
+        // A round only modifies the other tree. If this tree is still the complete one after it was copied, it did not change
+        // during the copy.
         var copy = Nodes[0].PathOf($"copy-{pair.Database}");
         (string Tree, long MomentMs) whole;
         do
         {
             Directory.CreateDirectory(copy);
             Directory.Delete(copy, recursive: true);
-            whole = Whole(pair.Folder) ?? throw new InvalidOperationException("there is no whole copy");
+            whole = Whole(pair.Folder) ?? throw new InvalidOperationException("there is no complete copy");
             using var copying = Process.Start("cp", ["-a", $"{pair.Folder}/{whole.Tree}", copy]);
             await copying.WaitForExitAsync();
         }
@@ -227,7 +232,7 @@ public sealed class StandbyFaultTests(ITestOutputHelper output) : ClusterTest(ou
 
     private string ToldBy(string database) => Nodes[0].PathOf($"{database}.told");
 
-    /// <summary>What was acknowledged, and when.</summary>
+    /// <summary>Returns the acknowledged writes with their times.</summary>
     private List<(long AtMs, long Number)> Told(string database) => !File.Exists(ToldBy(database)) ? [] : [.. File.ReadAllLines(ToldBy(database)).Select(line => line.Split(' ')).Where(words => words.Length == 2)
         .Select(words => (long.Parse(words[0], CultureInfo.InvariantCulture), long.Parse(words[1], CultureInfo.InvariantCulture)))];
 

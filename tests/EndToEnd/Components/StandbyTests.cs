@@ -6,13 +6,13 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>S8: a component that writes all the time, whose machine is gone for good.</summary>
+/// <summary>S8: the machine of a continuously writing component is lost permanently.</summary>
 public sealed class StandbyTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string Instance = "numbers/0";
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    /// <summary>How often a standby is made, and how long a node is silent before it counts.</summary>
+    /// <summary>The standby sync interval, and also how long a node must be unresponsive before a failover.</summary>
     private static readonly TimeSpan Each = TimeSpan.FromSeconds(2);
 
     private string Acknowledged => Nodes[0].PathOf("acknowledged");
@@ -28,7 +28,7 @@ public sealed class StandbyTests(ITestOutputHelper output) : ClusterTest(output)
         await Until.Holds($"{Instance} writes elsewhere", () => Task.FromResult(Read().Any(line => line.Node != home.Name && line.AtMs > burnt)), Patience);
         RequireLittleLost(home, burnt);
 
-        // What the machine had is put aside when it is back, and nothing of it runs there.
+        // When the machine returns, its old data is set aside and the instance does not start there.
         await home.StartAsync();
         await RequirePutAsideAsync(home);
     }
@@ -39,7 +39,7 @@ public sealed class StandbyTests(ITestOutputHelper output) : ClusterTest(output)
     {
         await BeginAsync("home: wait");
 
-        // It moves to where most of its data is, and gets another standby.
+        // The instance moves to its standby node, which already has most of its data, and gets a new standby.
         var keeper = (await InstanceAsync()).GetProperty("standby").GetProperty("node").GetString();
         (await Nodes[0].Cli("component", "move", Instance, "--timeout", "50s")).Ok();
         var home = await HomeAsync();
@@ -47,7 +47,7 @@ public sealed class StandbyTests(ITestOutputHelper output) : ClusterTest(output)
         await Until.Holds("there is a standby again", async () => (await MomentAsync()).Length > 0, Patience);
         var other = Nodes.Nodes.First(node => node != home);
 
-        // While the machine answers, nothing is given up.
+        // Failover is rejected while the home node still answers.
         var refused = await other.Cli("component", "failover", Instance, "--yes", "--timeout", "30s");
         Assert.True(refused.ExitCode != 0 && refused.Error.Contains("component move", StringComparison.Ordinal), $"{refused}");
 
@@ -55,7 +55,7 @@ public sealed class StandbyTests(ITestOutputHelper output) : ClusterTest(output)
         NodeProcesses.KillAll(home);
         await Until.Holds("the node is dead", async () => (await other.TryStatusAsync())?.Members.FirstOrDefault(member => member.Name == home.Name)?.State == "dead", Patience);
 
-        // Nobody but a person knows whether a machine without a lease is only cut off.
+        // Without a lease, only an operator can know that the machine is off and not just partitioned.
         var doubted = await other.Cli("component", "failover", Instance, "--yes", "--timeout", "30s");
         Assert.True(doubted.ExitCode != 0 && doubted.Error.Contains("--machine-off", StringComparison.Ordinal), $"{doubted}");
         var said = (await other.Cli("component", "failover", Instance, "--yes", "--machine-off", "--timeout", "50s")).Ok();
@@ -66,7 +66,7 @@ public sealed class StandbyTests(ITestOutputHelper output) : ClusterTest(output)
         await RequirePutAsideAsync(home);
     }
 
-    /// <summary>The new version breaks the data and fails. The former one could not read that.</summary>
+    /// <summary>The new version corrupts the data and fails. The previous version could not read the corrupted data.</summary>
     [LabFact("rsync")]
     [Trait("Length", "Long")]
     [Trait("requirement", "S8")]
@@ -82,7 +82,7 @@ public sealed class StandbyTests(ITestOutputHelper output) : ClusterTest(output)
         await Until.Holds("the former version writes again", () => Task.FromResult(Read().Any(line => line.AtMs > broken + 1_000)), Patience);
         Assert.True(Read().First(line => line.AtMs > broken + 1_000).Number > before, "it went on without its data");
 
-        // Another one runs well, and only people see that its numbers are wrong.
+        // The next version is healthy, and only an operator can see that its numbers are wrong.
         const long wrong = 5_000_000;
         await File.WriteAllTextAsync(file, former.Replace(count, $"/bin/sh, -c, 'echo {wrong} >$PRYVD_DATA/numbers; exec {count.Replace(",", "", StringComparison.Ordinal)}'", StringComparison.Ordinal));
         (await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "60s")).Ok();
@@ -94,7 +94,7 @@ public sealed class StandbyTests(ITestOutputHelper output) : ClusterTest(output)
 
     private static long Now => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
-    /// <summary>Returns when there is a whole copy, and it was renewed while the component wrote.</summary>
+    /// <summary>Returns once a complete standby copy exists and has been refreshed while the component was writing.</summary>
     private async Task BeginAsync(string policy)
     {
         await Nodes.FormThreeAsync();
@@ -113,7 +113,9 @@ public sealed class StandbyTests(ITestOutputHelper output) : ClusterTest(output)
         await Until.Holds("a round makes a newer one", async () => await MomentAsync() is { Length: > 0 } next && next != first, Patience);
     }
 
-    /// <summary>All that was acknowledged before the last round is there; from then on numbers are given once more.</summary>
+    /// <summary>
+    /// Asserts that everything acknowledged before the last round survived. Numbers after that point are issued a second time.
+    /// </summary>
     private void RequireLittleLost(Node home, long burnt)
     {
         var lines = Read();

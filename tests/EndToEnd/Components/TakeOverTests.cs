@@ -8,10 +8,10 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>A compose project of two containers that share a volume comes into the cluster while a client writes.</summary>
+/// <summary>The cluster takes over a compose project of two containers that share a volume, while a client writes.</summary>
 public sealed class TakeOverTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    /// <summary>Answers a write when it is in the volume.</summary>
+    /// <summary>A server that acknowledges a write once it is in the volume.</summary>
     private const string Database =
         "mkdir -p /tmp/w/cgi-bin; printf '#!/bin/sh\\necho $QUERY_STRING >>/db/log && printf \"\\\\n\\\\nkept\"\\n' >/tmp/w/cgi-bin/add; busybox chmod +x /tmp/w/cgi-bin/add; exec httpd -f -p 127.0.0.1:PORT -h /tmp/w";
 

@@ -12,8 +12,8 @@ using Xunit.Abstractions;
 namespace EndToEnd.Components;
 
 /// <summary>
-/// R1, H5, V5: an order that cannot be carried out fails or is tried again within bounds, says what and where, and touches nothing else.
-/// Archives that are hostile and checksums that are wrong are tested in UnpackerTests and ArtifactFetchTests.
+/// R1, H5, V5: an assignment that cannot be carried out fails or is retried within limits, reports what failed and where, and
+/// affects nothing else. UnpackerTests and ArtifactFetchTests cover malicious archives and wrong checksums.
 /// </summary>
 public sealed class TroubleTests(ITestOutputHelper output) : ClusterTest(output)
 {
@@ -86,7 +86,7 @@ public sealed class TroubleTests(ITestOutputHelper output) : ClusterTest(output)
             """,
             "/usr/bin/python3, -m, http.server, \"${PRYVD_PORT_HTTP}\", --bind, 127.0.0.1");
         await Until.Holds("server/0 is in a crash loop", async () => await StateAsync("server") is ("crash_loop", _), Patience);
-        Assert.Contains("exit code 1", (await StateAsync("server")).Detail, StringComparison.Ordinal);
+        Assert.Contains("exited with code 1", (await StateAsync("server")).Detail, StringComparison.Ordinal);
         Assert.Contains("Address already in use", (await Nodes[0].Cli("logs", "server/0", "-n", "5")).Ok().Out, StringComparison.Ordinal);
         await OthersGoOnAsync(Nodes[0]);
 
@@ -110,7 +110,7 @@ public sealed class TroubleTests(ITestOutputHelper output) : ClusterTest(output)
               - command: [sh, -c, "(sleep 100001 > /dev/null 2>&1 & echo $! >> {{started}}); sleep 100002"]
                 timeout: 1s
             """);
-        await FailedAsync("hanging", "Prepare step 1 of 1 (sh) did not end within 1000 ms", Nodes[0].DataDir);
+        await FailedAsync("hanging", "Prepare step 1 of 1 (sh) did not finish within 1000 ms", Nodes[0].DataDir);
         await Until.Holds("it is tried again", () => Task.FromResult(File.ReadAllLines(started).Length >= 2), Patience);
         await OthersGoOnAsync(Nodes[0]);
 
@@ -143,11 +143,11 @@ public sealed class TroubleTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.False(logs.HasEnded);
     }
 
-    /// <summary>What the counter printed; other lines are the program's own words.</summary>
+    /// <summary>Returns the numbers that the counter printed. The other lines are messages from pryvd.</summary>
     private static List<int> Numbers(IEnumerable<string> lines) =>
         [.. lines.Where(line => line.StartsWith("line ", StringComparison.Ordinal)).Select(line => int.Parse(line[5..], CultureInfo.InvariantCulture))];
 
-    /// <summary>A component that has no trouble.</summary>
+    /// <summary>Starts a healthy component that the failures must not affect.</summary>
     private async Task RunBesideAsync(string node)
     {
         await BeginAsync("beside", $"constraints: [{{ tag: node, is: {node} }}]");
@@ -156,7 +156,7 @@ public sealed class TroubleTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Single(_beside);
     }
 
-    /// <summary>The daemon takes part, and the component beside runs as it ran.</summary>
+    /// <summary>Asserts that the daemon still accepts writes and that the healthy component was not restarted.</summary>
     private async Task OthersGoOnAsync(Node node)
     {
         (await node.Cli("var", "set", $"seen={DateTime.UtcNow.Ticks}")).Ok();
@@ -176,7 +176,7 @@ public sealed class TroubleTests(ITestOutputHelper output) : ClusterTest(output)
 
     private async Task FailedAsync(string component, params string[] says)
     {
-        // It is tried again soon, so what is looked at is the state that was seen.
+        // The instance is retried soon, so assert on the state that the wait observed.
         var (state, detail) = ("", "");
         await Until.Holds($"{component}/0 has failed", async () => ((state, detail) = await StateAsync(component)).state == "failed", Patience);
         Assert.All(says, text => Assert.Contains(text, detail, StringComparison.Ordinal));

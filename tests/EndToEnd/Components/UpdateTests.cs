@@ -23,24 +23,24 @@ public sealed class UpdateTests(ITestOutputHelper output) : ClusterTest(output)
 
         var crashed = await ApplyAsync("exit 3", "true");
         Assert.Equal(1, crashed.ExitCode);
-        Assert.Contains("Version 2 of core failed, and the version before came back by itself: core/0 is in a crash loop", crashed.Error, StringComparison.Ordinal);
+        Assert.Contains("Version 2 of core failed and was rolled back automatically: core/0 is in a crash loop", crashed.Error, StringComparison.Ordinal);
         await BackAsync();
         Assert.Equal(2, before.Count(item => Pids()[item.Key].SequenceEqual(item.Value)));
 
-        // The same once more: what became of it is said, and it is tried again.
+        // Update again, this time with a version that starts but fails its verification.
         var wrong = await ApplyAsync(Good + "; true", "false");
         Assert.Equal(1, wrong.ExitCode);
-        Assert.Contains("its version was not verified: the command ended with exit code 1", wrong.Error, StringComparison.Ordinal);
+        Assert.Contains("its version was not verified: the command exited with code 1", wrong.Error, StringComparison.Ordinal);
         await BackAsync();
         Assert.Equal(2, before.Count(item => Pids()[item.Key].SequenceEqual(item.Value)));
 
         Assert.Contains("crash loop", (await Nodes[1].Cli("component", "history", "core")).Ok().Out, StringComparison.Ordinal);
         Assert.Contains("version 2 failed: core/0 is in a crash loop", (await Nodes[2].Cli("event", "list", "--subject", "component/core")).Ok().Out, StringComparison.Ordinal);
         Assert.Contains("rolled back", (await Nodes[0].Cli("status")).Ok().Out, StringComparison.Ordinal);
-        Assert.Contains("ran the same and failed", (await PlanAsync("exit 3", "true")).Out, StringComparison.Ordinal);
+        Assert.Contains("had the same settings and failed", (await PlanAsync("exit 3", "true")).Out, StringComparison.Ordinal);
     }
 
-    /// <summary>What somebody meets who knows no key: plain files, plain commands.</summary>
+    /// <summary>The default behaviour: files without an update policy, and commands without options.</summary>
     [Fact]
     [Trait("requirement", "R14")]
     public async Task R14_what_goes_wrong_leaves_the_version_before_and_the_database_beside_it_running()
@@ -56,8 +56,8 @@ public sealed class UpdateTests(ITestOutputHelper output) : ClusterTest(output)
 
         var failed = await ShopAsync("sleep 1; exit 1");
         Assert.Equal(1, failed.ExitCode);
-        Assert.Contains("Version 2 of shop failed, and the version before came back by itself", failed.Error, StringComparison.Ordinal);
-        await Until.Holds("the version before runs", () => Task.FromResult(NodeProcesses.Components(Nodes[0]).Any(pid => IsOf(pid, "1001"))), Patience);
+        Assert.Contains("Version 2 of shop failed and was rolled back automatically", failed.Error, StringComparison.Ordinal);
+        await Until.Holds("the previous version runs", () => Task.FromResult(NodeProcesses.Components(Nodes[0]).Any(pid => IsOf(pid, "1001"))), Patience);
         Assert.Equal(db, PidOf("1002"));
     }
 
@@ -112,7 +112,7 @@ public sealed class UpdateTests(ITestOutputHelper output) : ClusterTest(output)
     private Dictionary<string, IReadOnlyCollection<int>> Pids() => Nodes.Nodes.ToDictionary(node => node.Name, node => (IReadOnlyCollection<int>)[.. NodeProcesses.Components(node)]);
 
     private Task BackAsync() => Until.Holds(
-        "all run the version before",
+        "all instances run the previous version",
         async () =>
         {
             var component = (await Nodes[0].CliJson("component", "show", "core")).Ok().Json.GetProperty("component");

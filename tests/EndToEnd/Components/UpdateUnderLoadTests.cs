@@ -46,7 +46,7 @@ public sealed class UpdateUnderLoadTests(ITestOutputHelper output) : ClusterTest
         }
     }
 
-    /// <summary>One request each 5 ms, whether those before were answered or not.</summary>
+    /// <summary>Sends one request every 5 ms, without waiting for earlier responses.</summary>
     private async Task<IReadOnlyList<string>> LoadAsync(CancellationToken stop)
     {
         var under = new List<Task<string>>();
@@ -73,7 +73,9 @@ public sealed class UpdateUnderLoadTests(ITestOutputHelper output) : ClusterTest
         }
     }
 
-    /// <summary>An nginx before the instances, as many sites have one: it asks the next when one does not answer.</summary>
+    /// <summary>
+    /// Starts an nginx in front of the instances that, as on many sites, tries the next instance when one does not answer.
+    /// </summary>
     private async Task<Process> ProxyAsync()
     {
         var routes = (await Nodes[0].CliJson("route", "list")).Ok().Json.GetProperty("routes").EnumerateArray().First().GetProperty("targets").EnumerateArray();

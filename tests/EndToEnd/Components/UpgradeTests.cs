@@ -9,9 +9,9 @@ using Xunit.Abstractions;
 namespace EndToEnd.Components;
 
 /// <summary>
-/// M13, R8: three nodes of the former release are upgraded one by one, in an order drawn from a seed, while clients write and components run. Nodes are killed, and one is
-/// taken back for a while. PRYVD_RELEASES is the folder in which tests/releases.sh built the
-/// releases, UPGRADE_SEED and UPGRADE_SEEDS choose; make e2e-upgrade sets them.
+/// M13, R8: three nodes of the previous release are upgraded one by one, in an order chosen by a seed, while clients write and
+/// components run. Nodes are killed, and one is downgraded temporarily. PRYVD_RELEASES is the folder in which tests/releases.sh
+/// built the releases, and UPGRADE_SEED and UPGRADE_SEEDS select the seeds; make e2e-upgrade sets them.
 /// </summary>
 public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
 {
@@ -76,7 +76,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
         Assert.True(_pauses.Max() < LongestPause, $"nothing was written for {_pauses.Max()}");
     }
 
-    /// <summary>The program of one version asks, while the other one leads.</summary>
+    /// <summary>The CLI of one version sends the commands while the other version leads.</summary>
     [Theory]
     [InlineData("old")]
     [InlineData("new")]
@@ -93,7 +93,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
         await Nodes.SameDigestAsync();
     }
 
-    /// <summary>What is on the disk stays as it was, so the release between them goes on with it.</summary>
+    /// <summary>The new version leaves the data unchanged, so the intermediate release can continue with it.</summary>
     [Fact]
     [Trait("requirement", "M13")]
     [Trait("Length", "Long")]
@@ -104,7 +104,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
         await RestartAsync(Nodes[2], isKilled: false, Old(Oldest));
         await Nodes.VotersAsync(3);
 
-        // Who goes on with the others nevertheless needs nothing else.
+        // If the operator upgrades the other nodes instead, the waiting node starts automatically.
         await RefusedAsync(Nodes[2]);
         await RestartAsync(Nodes[1], isKilled: false, Old(Oldest));
         await RestartAsync(Nodes[0], isKilled: false, Old(Oldest));
@@ -115,7 +115,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
     private static async Task RefusedAsync(Harness.Node node)
     {
         await RestartAsync(node, isKilled: false, program: null);
-        await Until.Holds("the new version says why it does not run", async () => (await node.StatusAsync()).Problem.Contains($"runs pryvd {TooOld}, which does not work beside", StringComparison.Ordinal));
+        await Until.Holds("the new version says why it does not run", async () => (await node.StatusAsync()).Problem.Contains($"runs pryvd {TooOld}, which is not compatible with", StringComparison.Ordinal));
         Assert.Contains($"Install {Oldest} here", (await node.StatusAsync()).Problem, StringComparison.Ordinal);
     }
 
@@ -139,7 +139,9 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
         await Nodes.VotersAsync(3);
     }
 
-    /// <summary>One node gets another program, and sometimes one dies. Then everybody runs, and all have the same rows.</summary>
+    /// <summary>
+    /// Restarts one node with another version, and sometimes kills a node. Afterwards all nodes must run and have the same state.
+    /// </summary>
     private async Task StepAsync(Writers writers, Random random, Harness.Node node, string? program)
     {
         var began = Stopwatch.GetTimestamp();
@@ -178,7 +180,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
         await node.StartAsync();
     }
 
-    /// <summary>Leaders of both versions have their say.</summary>
+    /// <summary>Transfers leadership to the node, so that both versions get to lead.</summary>
     private static Task<TimeSpan> LeadAsync(Harness.Node node) => Until.Holds($"{node.Name} leads", async () =>
     {
         try
@@ -191,7 +193,10 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BeatingTest(output)
         }
     });
 
-    /// <summary>The guards are still those of the release, since instances are their children.</summary>
+    /// <summary>
+    /// Moves an instance while the guards still run the previous release. They are not restarted, because the instances are their
+    /// children.
+    /// </summary>
     private async Task MoveAsync()
     {
         var file = Nodes[0].PathOf("mover.yaml");

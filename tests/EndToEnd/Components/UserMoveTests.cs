@@ -6,12 +6,12 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Components;
 
-/// <summary>S2: a user of the example core moves while a program writes, and machines lose their power meanwhile.</summary>
+/// <summary>S2: a user of the example "core" moves while a client writes, and machines lose power during the move.</summary>
 public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output), IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
-    /// <summary>The hook that runs in each step; the test holds it up there.</summary>
+    /// <summary>The hook that runs in each step. The test blocks the move in that hook.</summary>
     private static readonly Dictionary<string, string> HookOf = new()
     {
         ["copy"] = HookNames.Import,
@@ -39,7 +39,7 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
         await RequireCopyAsync("ada", writer);
     }
 
-    /// <summary>Every step that the code has, and each machine that matters.</summary>
+    /// <summary>Covers every step of the job, with a power loss on each machine involved.</summary>
     [Fact]
     [Trait("requirement", "S2")]
     [Trait("Length", "Long")]
@@ -66,7 +66,7 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
         base.Dispose();
     }
 
-    /// <summary>The job ends, one way or the other, and leaves nothing behind.</summary>
+    /// <summary>Kills a machine at a step of the move, and waits until the job has succeeded or failed.</summary>
     private async Task MoveWithFaultAsync(string user, string step, string victim)
     {
         var (hook, from) = (HookOf[step], await HomeAsync(user));
@@ -83,7 +83,7 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
         Output.WriteLine($"{victim} at {step}: {(await JobAsync()).GetProperty("message").GetString()}");
     }
 
-    /// <summary>S4: the other instance keeps a copy that can be read, and leaves nothing when it ends.</summary>
+    /// <summary>S4: the other instance keeps a read-only copy, which is deleted when replication ends.</summary>
     private async Task RequireCopyAsync(string user, EventWriter writer)
     {
         var other = await HomeAsync(user) == "core/0" ? "core/1" : "core/0";
@@ -93,7 +93,7 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
         await Until.Holds("the copy has all events", async () => await writer.ReadAsync(events) is { } there && there.SequenceEqual((await writer.ReadAsync((await writer.FindAsync())!.Value.Events))!), Patience);
         Assert.Equal(System.Net.HttpStatusCode.ServiceUnavailable, await writer.PostAsync(events, 0));
 
-        // A move there that is taken back deletes the copy, which therefore begins anew.
+        // Rolling back a move to that instance deletes the copy, so replication starts again from scratch.
         await File.WriteAllTextAsync($"{Hold}-verify", "");
         (await Nodes[0].Cli("user", "move", user, "--to", other, "--detach")).Ok();
         await Until.Holds("the move is at its last copy", () => Task.FromResult(File.Exists($"{Hold}-verify-reached")), Patience);
@@ -114,7 +114,7 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
         return Nodes.Nodes.Single(node => node.Name == name);
     }
 
-    /// <summary>The example with hooks that say when they run, and wait while a file is there.</summary>
+    /// <summary>Applies the example with hooks that signal when they run and block while a file exists.</summary>
     private async Task FormAsync()
     {
         await Nodes.FormThreeAsync();
@@ -137,7 +137,7 @@ public sealed class UserMoveTests(ITestOutputHelper output) : ClusterTest(output
         }
     }
 
-    /// <summary>A user who is known to the cluster and to the core.</summary>
+    /// <summary>Adds a user to the cluster and to the core, and starts writing.</summary>
     private async Task<EventWriter> StartAsync(string user)
     {
         (await Nodes.Running.First().Cli("user", "add", user, "--component", "core")).Ok();

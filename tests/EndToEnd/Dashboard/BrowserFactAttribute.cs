@@ -1,6 +1,8 @@
 namespace EndToEnd.Dashboard;
 
-/// <summary>A test in a real browser. Skipped with the reason where there is none, never with PRYVD_REQUIRE_ALL=1.</summary>
+/// <summary>
+/// A test in a real browser. It is skipped with a reason if no browser is installed, unless PRYVD_REQUIRE_ALL=1.
+/// </summary>
 public sealed class BrowserFactAttribute : FactAttribute
 {
     public const string Browser = "/usr/bin/chromium";

@@ -12,10 +12,10 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
     /// <summary>Wide enough for a list and a panel side by side.</summary>
     private static readonly ViewPortOptions Desktop = new() { Width = 1280, Height = 800 };
 
-    /// <summary>The beginning of what the page makes of <see cref="DashboardSite.Hostile"/>.</summary>
+    /// <summary>The start of <see cref="DashboardSite.Hostile"/> as the page displays it.</summary>
     private const string HostileShown = "<script>document.title='taken'</script><img src=x onerror=alert(1)>";
 
-    /// <summary>What the browser notes when it searches logs on n2.</summary>
+    /// <summary>The error that the browser logs when it searches logs on n2, whose datacenter has no collector.</summary>
     private const string NoCollector = "409 (Conflict)";
 
     private readonly List<string> _faults = [];
@@ -42,7 +42,7 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
             times.Add(await ShowsAsync(page, $"{value}"));
         }
 
-        // Other work on the machine may hold up one of them.
+        // Use the fastest time, because other work on the machine may delay a single update.
         Assert.True(times.Min() < TimeSpan.FromSeconds(1), string.Join(", ", times));
     });
 
@@ -65,7 +65,7 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
         await ShowsAsync(page, "1 component");
     });
 
-    /// <summary>The page comes from n2, and n1 has the figures.</summary>
+    /// <summary>n2 serves the page, but the metrics are on n1.</summary>
     [BrowserFact]
     public Task V1_a_typed_address_shows_a_thing_with_its_figures() => LookAsync(async page =>
     {
@@ -237,7 +237,9 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
         Assert.Contains("by ann at 127.0.0.1 on n1: OK", string.Join('\n', site.Leader.Log.Read()), StringComparison.Ordinal);
     }
 
-    /// <summary>What the page offers says what will happen and teaches the command, and others are offered nothing.</summary>
+    /// <summary>
+    /// Each action explains its effect and shows the equivalent command. Viewers who may not operate see no actions.
+    /// </summary>
     [BrowserFact]
     public async Task V1_who_may_operate_changes_a_component_after_its_plan_was_shown()
     {
@@ -293,10 +295,12 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
 
     private static Task ChooseAsync(IPage page, string action) => page.EvaluateExpressionAsync($"[...document.querySelectorAll('#panel .actions button')].find(one => one.textContent === '{action}').click()");
 
-    /// <summary>Runs what looks at the page, and then checks that the page asked nobody else and that nothing failed in it.</summary>
-    /// <param name="look">Looks.</param>
-    /// <param name="at">Another address than that of n2.</param>
-    /// <param name="expected">A part of what the browser says of a refusal that belongs to the test.</param>
+    /// <summary>
+    /// Opens the page and runs a test on it, then asserts that the page contacted no other host and logged no errors.
+    /// </summary>
+    /// <param name="look">The test.</param>
+    /// <param name="at">The address to open instead of that of n2.</param>
+    /// <param name="expected">Part of a browser error that the test expects and that is ignored.</param>
     private async Task LookAsync(Func<IPage, Task> look, string? at = null, string? expected = null)
     {
         var address = at ?? site.Address;
@@ -304,7 +308,7 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
         page.Console += (_, said) => Note(said.Message.Type is ConsoleType.Error or ConsoleType.Warning, said.Message.Text);
         page.PageError += (_, failure) => Note(true, failure.Message);
 
-        // The browser has pictures of its own, such as that of a calendar, as data.
+        // The browser loads its built-in images, such as the calendar icon, as data URLs.
         page.Request += (_, asked) => Note(!asked.Request.Url.StartsWith(address, StringComparison.Ordinal) && !asked.Request.Url.StartsWith("data:", StringComparison.Ordinal), $"asked for {asked.Request.Url}");
         await page.AuthenticateAsync(new Credentials { Username = "ann", Password = DashboardSite.Token });
         await page.GoToAsync(address);
@@ -323,12 +327,14 @@ public sealed class DashboardPageTests(DashboardSite site) : IClassFixture<Dashb
         }
     }
 
-    /// <summary>Waits until the page has the text, or has it no more.</summary>
+    /// <summary>Waits until the page shows the text, or no longer shows it.</summary>
     private static Task<TimeSpan> ShowsAsync(IPage page, string text, bool isWanted = true) => Until.Holds(
         $"the page {(isWanted ? "shows" : "does not show")} '{text}'",
         async () => (await ReadAsync(page, "document.body.innerText")).Contains(text, StringComparison.Ordinal) == isWanted);
 
-    /// <summary>Neither elements nor characters that are unseen or turn the writing came from the cluster.</summary>
+    /// <summary>
+    /// Asserts that text from the cluster has added no elements, invisible characters or bidirectional overrides to the page.
+    /// </summary>
     private static async Task HasOnlyTextAsync(IPage page)
     {
         Assert.Equal("0", await ReadAsync(page, "document.querySelectorAll('body script, img').length"));

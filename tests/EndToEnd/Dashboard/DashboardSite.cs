@@ -10,12 +10,12 @@ using Xunit.Sdk;
 namespace EndToEnd.Dashboard;
 
 /// <summary>
-/// Two daemons and a browser for all tests of the page: n1 leads, collects the logs of datacenter a, and lets operators in over TLS. n2 in datacenter b shows
-/// the page to everybody on this machine.
+/// Two daemons and a browser, shared by all dashboard tests. n1 leads, collects the logs of datacenter a, and admits operators
+/// over TLS. n2, in datacenter b, serves the page to all users of this machine.
 /// </summary>
 public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
 {
-    /// <summary>Text that does harm where it is taken for more than text.</summary>
+    /// <summary>Text that does harm if it is rendered as markup.</summary>
     public const string Hostile = "<script>document.title='taken'</script><img src=x onerror=alert(1)>\"'&amp;\u202egnp\u0007";
 
     public const string Token = "0123456789abcdef0123";
@@ -29,7 +29,7 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
 
     public string Address { get; private set; } = "";
 
-    /// <summary>Of the leader.</summary>
+    /// <summary>The address of the leader's dashboard, which requires TLS and a token.</summary>
     public string Guarded { get; private set; } = "";
 
     public async Task InitializeAsync()
@@ -39,7 +39,7 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
             return;
         }
 
-        // The browser finds no name, so that it cannot reach anything but this machine.
+        // Name resolution is disabled, so that the browser can only reach this machine.
         var browser = Puppeteer.LaunchAsync(new LaunchOptions
         {
             ExecutablePath = BrowserFactAttribute.Browser,
@@ -62,10 +62,12 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
         _nodes.Dispose();
     }
 
-    /// <summary>A fresh tab.</summary>
+    /// <summary>Opens a new tab.</summary>
     public Task<IPage> OpenAsync() => _browser!.NewPageAsync();
 
-    /// <summary>An instance on n1 that writes hostile lines, and a log as a proxy would that passes on requests to it.</summary>
+    /// <summary>
+    /// Starts an instance on n1 that prints malicious lines, and writes an access log as a proxy in front of it would.
+    /// </summary>
     private async Task RunAsync()
     {
         var text = Write("hostile", Hostile + "\n");

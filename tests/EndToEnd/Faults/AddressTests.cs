@@ -5,13 +5,18 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Faults;
 
-/// <summary>M1, M2: addresses of machines come late and change; nobody configured any. Three real daemons that listen on all interfaces.</summary>
+/// <summary>
+/// M1, M2: machine addresses are assigned late or change, and none is configured. Uses three real daemons that listen on all
+/// interfaces.
+/// </summary>
 [Trait("Category", "Net")]
 public sealed class AddressTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private static readonly IPEndPoint Everywhere = new(IPAddress.Any, 7411);
 
-    /// <summary>A connection to where nobody is any more takes seconds to be given up, one after the other.</summary>
+    /// <summary>
+    /// Each connection to an abandoned address takes seconds to time out, and they time out one after the other.
+    /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     [LabFact("ip", "nft")]
@@ -82,7 +87,9 @@ public sealed class AddressTests(ITestOutputHelper output) : ClusterTest(output)
         await ReadyAtAsync("[fd00:77::1]", "[fd00:77::102]", "[fd00:77::3]");
     }
 
-    /// <summary>The third is in the second network alone, where nobody's recorded address is.</summary>
+    /// <summary>
+    /// The third node is only in the second network, and the recorded addresses of the other nodes are in the first.
+    /// </summary>
     [LabFact("ip", "nft")]
     [Trait("Length", "Long")]
     [Trait("requirement", "M1")]
@@ -107,7 +114,9 @@ public sealed class AddressTests(ITestOutputHelper output) : ClusterTest(output)
         }
     }
 
-    /// <summary>Their names are all that is left of the cluster: those that the machines are known by, or those of the peers in the configuration file.</summary>
+    /// <summary>
+    /// Only host names remain valid: the advertised names of the machines, or the peer names in the configuration.
+    /// </summary>
     [LabTheory("ip", "nft", "unshare")]
     [Trait("Length", "Long")]
     [Trait("requirement", "M2")]
@@ -135,7 +144,9 @@ public sealed class AddressTests(ITestOutputHelper output) : ClusterTest(output)
         }
     }
 
-    /// <summary>Debian gives a machine's own name the address 127.0.1.1: what binds to the name is reached by nobody else.</summary>
+    /// <summary>
+    /// Debian maps a machine's own name to 127.0.1.1, so other machines cannot reach a program that binds to that name.
+    /// </summary>
     [LabFact("ip", "nft", "unshare", "python3")]
     [Trait("Length", "Long")]
     [Trait("requirement", "R1")]
@@ -172,7 +183,7 @@ public sealed class AddressTests(ITestOutputHelper output) : ClusterTest(output)
             1, "python3", "-c", $"import urllib.request as web; web.urlopen('http://{address}:8080/', timeout=2)");
     }
 
-    /// <summary>A place where names are those of this file.</summary>
+    /// <summary>Returns an environment in which the given file replaces /etc/hosts.</summary>
     private static Habitat InNames(Habitat habitat, string hosts) => habitat with
     {
         Bound = Everywhere,

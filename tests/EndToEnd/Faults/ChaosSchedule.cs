@@ -3,7 +3,9 @@ using EndToEnd.Harness;
 
 namespace EndToEnd.Faults;
 
-/// <summary>Faults drawn from a seed, one after the other, on daemons in namespaces. A machine has at most one fault of its own at a time.</summary>
+/// <summary>
+/// Injects a seeded sequence of faults into daemons in network namespaces. A machine has at most one fault of its own at a time.
+/// </summary>
 internal sealed class ChaosSchedule(int seed, IReadOnlyList<Node> nodes, LabNetwork network, Action<string> tell)
 {
     private static readonly TimeSpan LongestFault = TimeSpan.FromSeconds(2);
@@ -12,7 +14,9 @@ internal sealed class ChaosSchedule(int seed, IReadOnlyList<Node> nodes, LabNetw
     private readonly Random _random = new(seed);
     private readonly HashSet<int> _frozen = [];
 
-    /// <summary>Breaks something, lets it be broken for a while, and mends it, sometimes only after the next.</summary>
+    /// <summary>
+    /// Repeatedly injects a fault, waits and repairs it. Sometimes the next fault is injected before the repair.
+    /// </summary>
     public async Task RunAsync(TimeSpan time)
     {
         using var end = new CancellationTokenSource(time);
@@ -30,7 +34,7 @@ internal sealed class ChaosSchedule(int seed, IReadOnlyList<Node> nodes, LabNetw
         await MendAsync();
     }
 
-    /// <summary>All networks whole, all processes awake, all daemons up.</summary>
+    /// <summary>Heals the network, resumes all paused processes and restarts all stopped daemons.</summary>
     public async Task MendAsync()
     {
         network.Heal();
@@ -80,7 +84,9 @@ internal sealed class ChaosSchedule(int seed, IReadOnlyList<Node> nodes, LabNetw
 
     private int Other(int node) => (node + 1 + _random.Next(nodes.Count - 1)) % nodes.Count;
 
-    /// <summary>How long a fault lasts is drawn from the seed; it is part of the schedule, not a wait for anything.</summary>
+    /// <summary>
+    /// Waits for a duration drawn from the seed. The delay is part of the schedule, not a wait for a condition.
+    /// </summary>
     private async Task WaitAsync(TimeSpan longest, CancellationToken end)
     {
         var time = longest * _random.NextDouble();

@@ -6,8 +6,9 @@ using Xunit.Abstractions;
 namespace EndToEnd.Faults;
 
 /// <summary>
-/// Invariants 1, 2 and 6: kills, freezes, partitions and restarts in an order drawn from a seed, on three or five real daemons. The seed fixes the
-/// faults and what clients do, not how the machine interleaves them. CHAOS_SEED and CHAOS_MINUTES choose; make chaos sets them.
+/// Invariants 1, 2 and 6: kills, freezes, partitions and restarts in a seeded order, on three or five real daemons. The seed
+/// determines the faults and the clients' operations, but not their interleaving. CHAOS_SEED and CHAOS_MINUTES configure the run;
+/// make chaos sets them.
 /// </summary>
 [Trait("Category", "Faults")]
 public sealed class ChaosTests(ITestOutputHelper output) : ClusterTest(output)

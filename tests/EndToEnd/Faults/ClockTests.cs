@@ -8,7 +8,7 @@ using Node = EndToEnd.Harness.Node;
 
 namespace EndToEnd.Faults;
 
-/// <summary>Invariant 4: wall clocks jump by an hour, forth and back, on the leader and on a follower.</summary>
+/// <summary>Invariant 4: wall clocks jump forward and back by an hour, on the leader and on a follower.</summary>
 [Trait("Category", "Faults")]
 public sealed class ClockTests(ITestOutputHelper output) : ClusterTest(output)
 {
@@ -63,7 +63,10 @@ public sealed class ClockTests(ITestOutputHelper output) : ClusterTest(output)
         }
     }
 
-    /// <summary>A busy machine alone is to cost no election here; a clock that mattered would, for an hour is longer still.</summary>
+    /// <summary>
+    /// Raises the election timeout so that a busy machine causes no election. A dependence on the wall clock still would, because
+    /// the jump is an hour.
+    /// </summary>
     private async Task PatientElectionsAsync()
     {
         (await Nodes[0].Cli("var", "set", "pryvd.raft.election_ms=3000", "pryvd.raft.heartbeat_ms=100")).Ok();
@@ -83,7 +86,7 @@ public sealed class ClockTests(ITestOutputHelper output) : ClusterTest(output)
         return node;
     }
 
-    /// <summary>Its log shows the time that it was told.</summary>
+    /// <summary>Waits until the timestamps in the node's log show the clock offset.</summary>
     private static Task SeesAsync(Node node, TimeSpan offset) => Until.Holds($"{node.Name} sees its clock {offset} off", () =>
     {
         var shown = node.Log.Read().Select(line => line.Split(' ')[0]).LastOrDefault(word => TimeSpan.TryParse(word, CultureInfo.InvariantCulture, out _));

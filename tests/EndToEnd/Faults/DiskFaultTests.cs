@@ -9,15 +9,18 @@ using Node = EndToEnd.Harness.Node;
 namespace EndToEnd.Faults;
 
 /// <summary>
-/// Invariant 3: a node whose disk is full, fails or has changed what was written stops or refuses, says what and where, and never
-/// answers from what it cannot rely on; the others go on, and once mended it catches up.
+/// Invariant 3: a node whose disk is full, fails or corrupts data stops or rejects requests, reports what failed and where, and
+/// never answers from unreliable data. The other nodes continue, and the node catches up after the repair.
 /// </summary>
 [Trait("Category", "Faults")]
 public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string Needle = "needle-in-the-database";
 
-    /// <summary>M14: the disk of the leader, of another voter or of an observer is full, or takes no more files, while clients write. All goes on, and needs nobody but for making room.</summary>
+    /// <summary>
+    /// M14: the disk of the leader, another voter or an observer runs out of space or inodes while clients write. The cluster
+    /// keeps working, and the operator only has to free space.
+    /// </summary>
     [LabTheory("mkfs.ext4", "mount", "dd")]
     [InlineData(0, false)]
     [InlineData(1, false)]
@@ -56,7 +59,7 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
         await Until.Holds("another node leads", async () => await Nodes.LeaderAsync() != full);
         await writers.MoreAsync(3_000);
 
-        // The daemon of a full machine is restarted by whoever looks for the reason.
+        // An operator who is investigating the problem may restart the daemon while the disk is still full.
         await full.TerminateAsync();
         await full.StartAsync();
         await writers.MoreAsync(300);
@@ -64,7 +67,7 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
         Assert.DoesNotContain("dead", said, StringComparison.Ordinal);
 
         disk.MakeRoom();
-        await Until.Holds("nobody speaks of its disk", async () => !(await full.Cli("status")).Out.Contains("disk of", StringComparison.Ordinal));
+        await Until.Holds("status no longer mentions the disk", async () => !(await full.Cli("status")).Out.Contains("disk of", StringComparison.Ordinal));
         await writers.StopAsync();
         await Nodes.SameDigestAsync();
         await writers.HoldOnAsync(full);
@@ -102,7 +105,7 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
         await CatchesUpAsync(Nodes[0], writers);
     }
 
-    /// <summary>The disk neither fails nor returns: the others would follow for ever, and no write would be answered.</summary>
+    /// <summary>Flushes neither fail nor return. If the node kept leading, no write would ever be answered.</summary>
     [LabFact("gcc")]
     public async Task Invariant_3_a_leader_whose_disk_hangs_makes_way_and_catches_up_when_it_is_back()
     {
@@ -145,7 +148,7 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
         var database = Path.Combine(Nodes[0].DataDir, File.ReadAllText(Path.Combine(Nodes[0].DataDir, "CURRENT")).Trim());
         Flip(database, Find(database, Needle));
         Nodes[0].Launch();
-        await StopsAsync(Nodes[0], Path.GetFileName(database), "have the state anew");
+        await StopsAsync(Nodes[0], Path.GetFileName(database), "fetch the state again");
         await writers.MoreAsync(300);
 
         Nodes[0].Wipe(keepIdentity: true);
@@ -176,7 +179,7 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
         return writers;
     }
 
-    /// <summary>It ends, with an exit code and words that say so.</summary>
+    /// <summary>Asserts that the daemon exits with code 1 and logs a fatal error that contains the texts.</summary>
     private async Task StopsAsync(Node node, params string[] says)
     {
         Assert.Equal(1, await node.EndsAsync());
@@ -211,7 +214,7 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : ClusterTest(outpu
     private static long Find(string path, string text)
     {
         var at = File.ReadAllBytes(path).AsSpan().IndexOf(Encoding.UTF8.GetBytes(text));
-        Assert.True(at > 0, $"{text} does not stand in {path}");
+        Assert.True(at > 0, $"{path} does not contain {text}");
         return at;
     }
 }

@@ -5,7 +5,10 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Faults;
 
-/// <summary>Invariants 1 and 6, M7: the network between three real daemons breaks in every way that a network can, while clients read and write at all of them.</summary>
+/// <summary>
+/// Invariants 1 and 6, M7: the network between three real daemons is partitioned in various ways while clients read and write on
+/// all of them.
+/// </summary>
 [Trait("Category", "Faults")]
 public sealed class PartitionTests(ITestOutputHelper output) : ClusterTest(output)
 {
@@ -30,7 +33,10 @@ public sealed class PartitionTests(ITestOutputHelper output) : ClusterTest(outpu
         await AnotherLeadsAsync(leader);
     });
 
-    /// <summary>The leader and one follower lose sight of each other, and the third sees both: the term may move, but writes go on.</summary>
+    /// <summary>
+    /// The leader and one follower cannot reach each other, but the third node reaches both. The term may change, but writes
+    /// continue.
+    /// </summary>
     [LabFact("ip", "nft")]
     public Task M7_one_node_sees_two_that_do_not_see_each_other() => UnderAsync(async (network, leader) =>
     {
@@ -51,7 +57,10 @@ public sealed class PartitionTests(ITestOutputHelper output) : ClusterTest(outpu
 
     private Recorder? Recorded { get; set; }
 
-    /// <summary>Three nodes, clients at all; then the fault; then, healed, all must be well and no client may have seen what cannot be.</summary>
+    /// <summary>
+    /// Starts three nodes with clients on each, injects the fault and heals it. The cluster must then recover, and the clients'
+    /// history must be linearizable.
+    /// </summary>
     private async Task UnderAsync(Func<LabNetwork, int, Task> fault)
     {
         var network = Own(new LabNetwork(3));

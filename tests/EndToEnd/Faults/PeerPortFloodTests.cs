@@ -7,7 +7,10 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Faults;
 
-/// <summary>G6: the peer port under what strangers can throw at it: thousands of connections that say nothing, nonsense or never finish.</summary>
+/// <summary>
+/// G6: the peer port is flooded with thousands of unauthenticated connections that send nothing, send garbage or never finish
+/// their handshake.
+/// </summary>
 [Trait("Category", "Faults")]
 public sealed class PeerPortFloodTests(ITestOutputHelper output) : ClusterTest(output)
 {
@@ -16,7 +19,7 @@ public sealed class PeerPortFloodTests(ITestOutputHelper output) : ClusterTest(o
     private const long MaxGrowthMegabytes = 400;
     private const int GiantFrameBytes = 0xFFFFFF;
 
-    /// <summary>The first bytes of a TLS handshake that announces more than ever comes.</summary>
+    /// <summary>The start of a TLS handshake that announces more bytes than are ever sent.</summary>
     private static readonly byte[] SlowHandshake = [0x16, 0x03, 0x01, 0x40, 0x00, 0x01];
 
     [Fact]
@@ -52,7 +55,7 @@ public sealed class PeerPortFloodTests(ITestOutputHelper output) : ClusterTest(o
         Assert.Equal(term, (await leader.StatusAsync()).Term);
     }
 
-    /// <summary>A member that starts while the port is full gets in as soon as the handshakes that never end are given up.</summary>
+    /// <summary>A member that starts while the port is saturated connects as soon as the stalled handshakes time out.</summary>
     [Fact]
     public async Task G6_a_member_comes_back_to_a_leader_whose_port_is_full()
     {
@@ -91,13 +94,15 @@ public sealed class PeerPortFloodTests(ITestOutputHelper output) : ClusterTest(o
         }
         catch (IOException)
         {
-            // The node has hung up already, which is its right.
+            // The node has already closed the connection, which is allowed.
         }
 
         return client;
     }
 
-    /// <summary>TLS without a certificate, then HTTP/2 frames that announce 16 MB each, and their content as far as it is taken.</summary>
+    /// <summary>
+    /// Connects with TLS but no certificate, then sends HTTP/2 frames of 16 MB each until the node closes the connection.
+    /// </summary>
     private static async Task GiantFramesAsync(Node node)
     {
         for (var i = 0; i < 20; i++)
@@ -117,7 +122,7 @@ public sealed class PeerPortFloodTests(ITestOutputHelper output) : ClusterTest(o
             }
             catch (IOException)
             {
-                // Cut off, as it should be.
+                // The node closed the connection, as expected.
             }
         }
     }

@@ -4,14 +4,16 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Faults;
 
-/// <summary>Invariant 2, M2, M3: the power goes under writing clients; what was acknowledged is there afterwards, and the database is whole.</summary>
+/// <summary>
+/// Invariant 2, M2, M3: machines lose power while clients write. All acknowledged writes survive, and the database is intact.
+/// </summary>
 [Trait("Category", "Faults")]
 public sealed class PowerCutTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int Clients = 16;
     private const int DiskMegabytes = 256;
 
-    /// <summary>Nobody else has what this node forgets, so the disk alone must hold it.</summary>
+    /// <summary>There is no other node to recover from, so the disk alone must keep the writes.</summary>
     [LabFact("mkfs.ext4", "mount", "sqlite3")]
     public async Task M3_a_node_alone_loses_its_power_again_and_again()
     {
@@ -58,7 +60,8 @@ public sealed class PowerCutTests(ITestOutputHelper output) : ClusterTest(output
 
     private static async Task CutAsync(params (Node Node, LabDisk Disk)[] machines)
     {
-        // The kernel may call a flush done that was under way when the disk went, though its data is lost. A machine without power could tell nobody, so the daemons stand still first.
+        // Stop the daemons first. The kernel may report success for a flush that was in progress when the disk was cut off,
+        // although its data is lost, and a machine without power could not acknowledge that write.
         foreach (var (node, _) in machines)
         {
             Signals.Send(node.ProcessId, Signals.Stop);
@@ -79,7 +82,9 @@ public sealed class PowerCutTests(ITestOutputHelper output) : ClusterTest(output
         await Task.WhenAll(machines.Select(m => m.Node.StartAsync()));
     }
 
-    /// <summary>Whether no thread runs or is about to; one that waits for the disk stops before it goes on.</summary>
+    /// <summary>
+    /// Returns true if no thread is running or runnable. A thread that is waiting for the disk stops before it continues.
+    /// </summary>
     private static bool StandsStill(int process) => Directory.GetDirectories($"/proc/{process}/task")
         .All(thread => File.ReadAllText(Path.Combine(thread, "stat")).Split(") ")[^1][0] is 'T' or 'D' or 't');
 

@@ -37,7 +37,9 @@ public sealed class SlowNetworkTests(ITestOutputHelper output) : ClusterTest(out
         await writers.HoldOnAsync(Nodes[2]);
     }
 
-    /// <summary>What the leader recommends, once it has measured.</summary>
+    /// <summary>
+    /// Waits until the leader has measured the latency and warns, and returns the election timeout that it recommends.
+    /// </summary>
     private async Task<int> WarnedAsync()
     {
         var recommended = 0;

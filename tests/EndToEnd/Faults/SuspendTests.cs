@@ -8,13 +8,16 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Faults;
 
-/// <summary>Invariant 6, M7: a leader that slept wakes up and believes that it still leads.</summary>
+/// <summary>Invariant 6, M7: a suspended leader resumes and still believes that it leads.</summary>
 [Trait("Category", "Faults")]
 public sealed class SuspendTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int Questions = 16;
 
-    /// <summary>As long as SUSPEND_SECONDS says (60, say), or as long as it takes the others to go on without it.</summary>
+    /// <summary>
+    /// The leader stays suspended for SUSPEND_SECONDS (for example 60), and at least until the other nodes accept writes without
+    /// it.
+    /// </summary>
     private static readonly TimeSpan Sleep = TimeSpan.FromSeconds(
         int.Parse(Environment.GetEnvironmentVariable("SUSPEND_SECONDS") ?? "2", CultureInfo.InvariantCulture));
 

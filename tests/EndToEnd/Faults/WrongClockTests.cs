@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace EndToEnd.Faults;
 
-/// <summary>Invariant 12: machines boot with wrong clocks, and time servers lie for a while.</summary>
+/// <summary>Invariant 12: machines boot with wrong clocks, or time servers temporarily report a wrong time.</summary>
 [Trait("Category", "Faults")]
 public sealed class WrongClockTests(ITestOutputHelper output) : ClusterTest(output)
 {

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace EndToEnd.Harness;
 
-/// <summary>A command of the CLI that goes on until it is ended, with the lines that it has printed.</summary>
+/// <summary>A long-running CLI command and the lines that it has printed.</summary>
 public sealed class CliLines : IDisposable
 {
     private readonly Process _process;
@@ -19,7 +19,7 @@ public sealed class CliLines : IDisposable
         _process.BeginErrorReadLine();
     }
 
-    /// <summary>Of both outputs.</summary>
+    /// <summary>The lines of standard output and standard error.</summary>
     public IReadOnlyList<string> Lines
     {
         get

@@ -32,17 +32,19 @@ public sealed class CliWatch : IDisposable
         }
     }
 
-    /// <summary>For the message of a test that fails: how far it came, whether it still runs, and what it said.</summary>
+    /// <summary>
+    /// Describes the watch for failure messages: its progress, whether it is still running, and its error output.
+    /// </summary>
     public override string ToString()
     {
         lock (_gate)
         {
-            var state = _process.HasExited ? $"ended with {_process.ExitCode}" : "runs";
+            var state = _process.HasExited ? $"exited with code {_process.ExitCode}" : "runs";
             return $"the watch of process {_process.Id} {state} after {_positions.Count} events, the last {_positions.LastOrDefault()}; it said: {string.Join(" | ", _notes)}";
         }
     }
 
-    /// <summary>Ctrl-C; the exit code.</summary>
+    /// <summary>Sends SIGINT (Ctrl-C) and returns the exit code.</summary>
     public async Task<int> InterruptAsync()
     {
         Signals.Send(_process, Signals.Interrupt);

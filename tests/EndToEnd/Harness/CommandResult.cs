@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace EndToEnd.Harness;
 
-/// <summary>How a command of the CLI ended.</summary>
+/// <summary>The exit code and output of a CLI command.</summary>
 public sealed record CommandResult(string Line, int ExitCode, string Out, string Error)
 {
     /// <summary>The document that -o json printed.</summary>
@@ -17,14 +17,14 @@ public sealed record CommandResult(string Line, int ExitCode, string Out, string
 
     public CommandResult Ok() => Exits(0);
 
-    /// <summary>Asserts the exit code; on failure all that was said is shown.</summary>
+    /// <summary>Asserts the exit code. The failure message includes all output.</summary>
     public CommandResult Exits(int code)
     {
         Assert.True(ExitCode == code, $"expected exit code {code}: {this}");
         return this;
     }
 
-    /// <summary>Asserts that it was refused with this code and an error that holds each of these.</summary>
+    /// <summary>Asserts that the command failed with this exit code and an error that contains each of the texts.</summary>
     public CommandResult Refused(int code, params string[] says)
     {
         Exits(code);

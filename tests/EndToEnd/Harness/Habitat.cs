@@ -2,22 +2,27 @@ using System.Net;
 
 namespace EndToEnd.Harness;
 
-/// <summary>Where a daemon lives, where that is not loopback and a folder of the cluster's.</summary>
+/// <summary>
+/// The environment in which a daemon runs. The default is a loopback address and a subfolder of the test cluster's folder.
+/// </summary>
 public sealed record Habitat
 {
     public static readonly Habitat Plain = new();
 
-    /// <summary>A program that becomes the daemon, with its arguments: nsenter, for example.</summary>
+    /// <summary>A wrapper command that executes the daemon, such as nsenter with its arguments.</summary>
     public IReadOnlyList<string> Entrance { get; init; } = [];
 
     public IReadOnlyDictionary<string, string> Environment { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>Its address and port there; a free port of its loopback address unless given.</summary>
+    /// <summary>The daemon's address and port. Defaults to a free port on its loopback address.</summary>
     public IPEndPoint? Listen { get; init; }
 
-    /// <summary>What the port is bound to, where that is not <see cref="Listen"/>: all addresses of a machine, which may change.</summary>
+    /// <summary>
+    /// The address to bind to, if it differs from <see cref="Listen"/>: the wildcard address, for a machine whose addresses may
+    /// change.
+    /// </summary>
     public IPEndPoint? Bound { get; init; }
 
-    /// <summary>A folder for its data, a disk of its own for example.</summary>
+    /// <summary>The parent folder of the daemon's data, such as the mount point of a separate disk.</summary>
     public string? Disk { get; init; }
 }

@@ -8,7 +8,7 @@ using Pryv.V1;
 
 namespace EndToEnd.Harness;
 
-/// <summary>One machine: a real daemon process with its own address, port, socket and data folder, over all its restarts.</summary>
+/// <summary>One machine: a real daemon process with its own address, port, socket and data folder, across restarts.</summary>
 public sealed class Node : IDisposable
 {
     private static readonly TimeSpan CallPatience = TimeSpan.FromSeconds(5);
@@ -37,14 +37,16 @@ public sealed class Node : IDisposable
 
     public string Socket => Path.Combine(_folder, "s");
 
-    /// <summary>The program that is installed there, when it is not the one under test; it counts from the next start on.</summary>
+    /// <summary>
+    /// The pryvd executable of this node, or null for the one under test. The daemon uses it from its next start.
+    /// </summary>
     public string? Program { get; set; }
 
     public NodeLog Log { get; } = new();
 
     public bool IsRunning => _process is { HasExited: false };
 
-    /// <summary>It ended though nobody asked it to.</summary>
+    /// <summary>True if the daemon exited unexpectedly.</summary>
     public bool HasCrashed => _process is { HasExited: true };
 
     public int ProcessId => Running.Id;
@@ -68,7 +70,7 @@ public sealed class Node : IDisposable
     public string[] RunArguments(params string[] more) =>
         ["run", "--data-dir", DataDir, "--socket", Socket, "--listen", (Habitat.Bound ?? Listen).ToString(), "--name", Name, "--log-format", "text", .. more];
 
-    /// <summary>Starts the daemon and waits until its socket answers and its log and state are read.</summary>
+    /// <summary>Starts the daemon and waits until its socket answers and it has loaded its log and state.</summary>
     public async Task StartAsync(params string[] more)
     {
         var process = Launch(more);
@@ -79,20 +81,20 @@ public sealed class Node : IDisposable
         });
     }
 
-    /// <summary>Waits until the daemon has ended by itself; the exit code.</summary>
+    /// <summary>Waits until the daemon exits on its own, and returns the exit code.</summary>
     public async Task<int> EndsAsync()
     {
         var process = _process ?? throw new InvalidOperationException($"{Name} was not started");
-        await Until.Holds($"{Name} ends by itself", () => Task.FromResult(process.HasExited));
+        await Until.Holds($"{Name} exits on its own", () => Task.FromResult(process.HasExited));
         var code = process.ExitCode;
-        Ended($"--- {Name} ended by itself with exit code {code}");
+        Ended($"--- {Name} exited with code {code}");
         return code;
     }
 
-    /// <summary>Starts the daemon and waits for nothing.</summary>
+    /// <summary>Starts the daemon without waiting for it.</summary>
     public Process Launch(params string[] more)
     {
-        Assert.False(IsRunning, $"{Name} runs already");
+        Assert.False(IsRunning, $"{Name} is already running");
         Log.Add($"--- {Name} starts");
         var process = PryvdProgram.Start(RunArguments(more), Habitat.Environment, Habitat.Entrance, Program);
         _process = process;
@@ -104,14 +106,14 @@ public sealed class Node : IDisposable
         return process;
     }
 
-    /// <summary>kill -9.</summary>
+    /// <summary>Sends SIGKILL.</summary>
     public void Kill()
     {
         Signals.Send(Running, Signals.Kill);
         Ended();
     }
 
-    /// <summary>kill -9, also where it may have ended by itself a moment ago.</summary>
+    /// <summary>Sends SIGKILL, and tolerates a daemon that has already exited.</summary>
     public void MakeSureItIsDead()
     {
         _process?.Kill();
@@ -121,7 +123,7 @@ public sealed class Node : IDisposable
         }
     }
 
-    /// <summary>SIGTERM; the exit code.</summary>
+    /// <summary>Sends SIGTERM and returns the exit code.</summary>
     public async Task<int> TerminateAsync()
     {
         var process = Running;
@@ -137,7 +139,7 @@ public sealed class Node : IDisposable
 
     public void Resume() => Signals.Send(Running, Signals.Continue);
 
-    /// <summary>Deletes the data folder of a daemon that does not run, all of it or all but the identity.</summary>
+    /// <summary>Deletes the data folder of a stopped daemon, optionally keeping the identity.</summary>
     public void Wipe(bool keepIdentity)
     {
         Assert.False(IsRunning, $"{Name} runs");
@@ -154,10 +156,10 @@ public sealed class Node : IDisposable
         }
     }
 
-    /// <summary>A command of the CLI over this node's socket.</summary>
+    /// <summary>Runs a CLI command over this node's socket.</summary>
     public Task<CommandResult> Cli(params string[] arguments) => PryvdProgram.RunAsync([.. arguments, "--socket", Socket], program: Program);
 
-    /// <summary>The same, printing JSON.</summary>
+    /// <summary>Runs a CLI command with JSON output.</summary>
     public Task<CommandResult> CliJson(params string[] arguments) => Cli([.. arguments, "-o", "json"]);
 
     public Task<CommandResult> CliWithInput(string input, params string[] arguments) =>
@@ -179,11 +181,11 @@ public sealed class Node : IDisposable
         }
     }
 
-    /// <summary>The digest of the state here, at this index or later.</summary>
+    /// <summary>Returns the digest of this node's state, at the given index or later.</summary>
     public async Task<GetDigestReply> DigestAsync(long atLeast = 0) =>
         await Raft.GetDigestAsync(new GetDigestRequest { AtLeast = atLeast }, deadline: DateTime.UtcNow + Until.Patience);
 
-    /// <summary>Joins by the printed line's parts: a peer and a token in a file.</summary>
+    /// <summary>Joins a cluster with the command that init prints: a peer address and a token file.</summary>
     public async Task<CommandResult> JoinAsync(Node peer, string token, params string[] more)
     {
         var file = PathOf("token");
@@ -201,7 +203,7 @@ public sealed class Node : IDisposable
         _channel.Dispose();
     }
 
-    private Process Running => _process is { HasExited: false } process ? process : throw new InvalidOperationException($"{Name} does not run");
+    private Process Running => _process is { HasExited: false } process ? process : throw new InvalidOperationException($"{Name} is not running");
 
     private void Ended() => Ended($"--- {Name} was ended by the test");
 

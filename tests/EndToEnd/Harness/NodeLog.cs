@@ -1,6 +1,6 @@
 namespace EndToEnd.Harness;
 
-/// <summary>What a daemon printed over all its runs; the newest lines, bounded.</summary>
+/// <summary>The most recent output lines of a daemon, across restarts.</summary>
 public sealed class NodeLog
 {
     private const int MaxLines = 20_000;
@@ -32,7 +32,9 @@ public sealed class NodeLog
         }
     }
 
-    /// <summary>The newest lines without the audit of the calls that succeeded, of which a test makes thousands.</summary>
+    /// <summary>
+    /// Returns the newest lines, without the audit entries of successful calls, of which a test produces thousands.
+    /// </summary>
     public IEnumerable<string> Tail(int count) =>
         Read().Where(line => !(line.Contains("[audit]", StringComparison.Ordinal) && line.Contains(": OK in ", StringComparison.Ordinal))).TakeLast(count);
 

@@ -3,7 +3,7 @@ using System.Diagnostics;
 
 namespace EndToEnd.Harness;
 
-/// <summary>No process that a run started outlives it, not even when it is aborted.</summary>
+/// <summary>Kills all processes that the test run started when the run exits, even if it is aborted.</summary>
 internal static class Orphans
 {
     private static readonly ConcurrentBag<Process> Started = [];
@@ -22,7 +22,7 @@ internal static class Orphans
             }
             catch (InvalidOperationException)
             {
-                // It has ended, and was disposed of: all is well.
+                // The process has already exited and was disposed.
             }
         }
     }

@@ -3,14 +3,16 @@ using System.Text;
 
 namespace EndToEnd.Harness;
 
-/// <summary>What /proc says of processes, any of which may end meanwhile.</summary>
+/// <summary>Reads process information from /proc. Any process may exit while it is being read.</summary>
 internal static class ProcFiles
 {
     public static IEnumerable<int> Pids() => Directory.EnumerateDirectories("/proc")
         .Select(folder => int.TryParse(Path.GetFileName(folder), CultureInfo.InvariantCulture, out var pid) ? pid : 0)
         .Where(pid => pid > 0);
 
-    /// <summary>The file of a process as text; empty when the process has ended or is another user's.</summary>
+    /// <summary>
+    /// Returns the contents of a process's file, or an empty string if the process has exited or belongs to another user.
+    /// </summary>
     public static string Read(int pid, string name)
     {
         try

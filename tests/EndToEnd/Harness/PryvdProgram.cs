@@ -9,11 +9,11 @@ internal static class PryvdProgram
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(45);
     private static readonly string Binary = Environment.GetEnvironmentVariable("PRYVD_PROGRAM") ?? Path.Combine(AppContext.BaseDirectory, "pryvd");
 
-    /// <summary>Starts it with its streams redirected and nothing of this environment that would configure it.</summary>
-    /// <param name="arguments">Of the program.</param>
-    /// <param name="environment">What is set besides.</param>
-    /// <param name="entrance">A program, with its arguments, that becomes this one.</param>
-    /// <param name="program">Another build of it.</param>
+    /// <summary>Starts pryvd with redirected streams and without this process's PRYVD_ variables.</summary>
+    /// <param name="arguments">The command-line arguments.</param>
+    /// <param name="environment">Additional environment variables.</param>
+    /// <param name="entrance">A wrapper command that executes pryvd.</param>
+    /// <param name="program">Another pryvd executable to run instead.</param>
     public static Process Start(
         IEnumerable<string> arguments, IReadOnlyDictionary<string, string>? environment = null, IReadOnlyList<string>? entrance = null, string? program = null)
     {
@@ -31,7 +31,7 @@ internal static class PryvdProgram
             start.Environment.Remove(name);
         }
 
-        // The tests may run under a runtime that is not installed for the whole machine.
+        // The tests may run under a .NET runtime that is not installed system-wide.
         start.Environment["DOTNET_ROOT"] = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../.."));
         start.Environment["DOTNET_TieredPGO"] = "0";
         foreach (var (name, value) in environment ?? new Dictionary<string, string>())
@@ -42,7 +42,7 @@ internal static class PryvdProgram
         return Process.Start(start) ?? throw new InvalidOperationException($"{Binary} did not start");
     }
 
-    /// <summary>Runs a command of the CLI to its end.</summary>
+    /// <summary>Runs a CLI command and waits for it to exit.</summary>
     public static async Task<CommandResult> RunAsync(
         IReadOnlyList<string> arguments, string input = "", IReadOnlyDictionary<string, string>? environment = null, IReadOnlyList<string>? entrance = null, string? program = null)
     {
@@ -60,7 +60,7 @@ internal static class PryvdProgram
         catch (OperationCanceledException)
         {
             process.Kill();
-            throw new TimeoutException($"'{line}' did not end within {Patience.TotalSeconds} s");
+            throw new TimeoutException($"'{line}' did not finish within {Patience.TotalSeconds} s");
         }
     }
 
@@ -73,7 +73,7 @@ internal static class PryvdProgram
         }
         catch (IOException)
         {
-            // It ended without reading its input; its exit code says whether it should have.
+            // The process exited without reading its input. Its exit code shows whether that is an error.
         }
     }
 }

@@ -5,7 +5,7 @@ using System.Runtime.InteropServices;
 
 namespace EndToEnd.Harness;
 
-/// <summary>Signals to one process, by its id.</summary>
+/// <summary>Sends signals to a process by its id.</summary>
 internal static class Signals
 {
     private const nint Default = 0;
@@ -25,10 +25,11 @@ internal static class Signals
         }
     }
 
-    /// <summary>To a process that may have ended by itself.</summary>
+    /// <summary>Sends a signal and ignores errors, because the process may have exited.</summary>
     public static void Send(int process, int signal) => _ = SendTo(process, signal);
 
-    // A shell starts what runs in its background with SIGINT ignored, and nohup ignores SIGHUP. Whoever is started by that ignores it, too: also a watch that a test would end.
+    // A shell starts background jobs with SIGINT ignored, and nohup ignores SIGHUP. Child processes inherit that, so a test could
+    // not interrupt a watch.
     [ModuleInitializer]
     internal static void TakeSignals()
     {

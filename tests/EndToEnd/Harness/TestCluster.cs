@@ -28,7 +28,7 @@ public sealed class TestCluster : IDisposable
         return node;
     }
 
-    /// <summary>A node that has started and belongs to no cluster.</summary>
+    /// <summary>Starts a node that does not belong to a cluster yet.</summary>
     public async Task<Node> StartAsync(string? name = null)
     {
         var node = Add(name);
@@ -36,21 +36,21 @@ public sealed class TestCluster : IDisposable
         return node;
     }
 
-    /// <summary>init on the first node; the token for the next.</summary>
+    /// <summary>Runs init on the first node and returns a join token for the next node.</summary>
     public async Task<string> InitAsync()
     {
         var init = (await _nodes[0].CliJson("init", "--cluster", "test")).Ok();
         return init.Json.GetProperty("token").GetString()!;
     }
 
-    /// <summary>One node that is a cluster.</summary>
+    /// <summary>Forms a single-node cluster.</summary>
     public async Task FormOneAsync()
     {
         await StartAsync();
         await InitAsync();
     }
 
-    /// <summary>Three nodes; returns when all three vote and are ready.</summary>
+    /// <summary>Forms a cluster of three nodes and waits until all are ready voters.</summary>
     public async Task FormThreeAsync()
     {
         await Task.WhenAll(StartAsync(), StartAsync(), StartAsync());
@@ -59,7 +59,7 @@ public sealed class TestCluster : IDisposable
         await VotersAsync(3);
     }
 
-    /// <summary>Nodes in these places; returns when all, at most five, vote and are ready.</summary>
+    /// <summary>Forms a cluster of at most five nodes in these environments and waits until all are ready voters.</summary>
     public async Task FormAsync(params Habitat[] habitats)
     {
         await Task.WhenAll(habitats.Select(h => Add(habitat: h)).ToList().Select(n => n.StartAsync()));
@@ -81,8 +81,10 @@ public sealed class TestCluster : IDisposable
     public static async Task<string> TokenAsync(Node node, params string[] more) =>
         (await node.CliJson(["token", "create", .. more])).Ok().Json.GetProperty("token").GetString()!;
 
-    /// <summary>Waits until the cluster has noted the first start of a member. That is an event, and comes up to a second after the node is in.</summary>
-    public static Task StartNotedAsync(Node node) => Until.Holds($"the start of {node.Name} is noted", async () =>
+    /// <summary>
+    /// Waits until the cluster has recorded a member's first start. That event can come up to a second after the node has joined.
+    /// </summary>
+    public static Task StartNotedAsync(Node node) => Until.Holds($"the start of {node.Name} is recorded", async () =>
     {
         var reply = await node.Events.ListEventsAsync(new ListEventsRequest { Limit = 1_000 }, deadline: DateTime.UtcNow + Until.Patience);
         return reply.Events.Any(item => item.Kind == "node.reported" && item.Subject == $"node/{node.Name}");
@@ -99,7 +101,7 @@ public sealed class TestCluster : IDisposable
             && !s.Notices.Any(n => n.Contains("is being changed", StringComparison.Ordinal)));
     });
 
-    /// <summary>The running node that says of itself that it leads, once there is one.</summary>
+    /// <summary>Waits until a running node reports that it leads, and returns that node.</summary>
     public Task<Node> LeaderAsync() => Until.Found("a node leads", async () =>
     {
         foreach (var node in Running)
@@ -113,10 +115,10 @@ public sealed class TestCluster : IDisposable
         return null;
     });
 
-    /// <summary>All running nodes but this.</summary>
+    /// <summary>Returns all running nodes except the given one.</summary>
     public IReadOnlyList<Node> Others(Node node) => [.. Running.Where(n => n != node)];
 
-    /// <summary>Waits until all running nodes show the same digest at the same index; that digest.</summary>
+    /// <summary>Waits until all running nodes have the same digest at the same index, and returns that digest.</summary>
     public async Task<GetDigestReply> SameDigestAsync()
     {
         GetDigestReply[] last = [];
@@ -152,6 +154,6 @@ public sealed class TestCluster : IDisposable
         }
 
         Directory.Delete(_folder, recursive: true);
-        Assert.True(crashed.Count == 0, $"ended by themselves: {string.Join(", ", crashed)}");
+        Assert.True(crashed.Count == 0, $"exited unexpectedly: {string.Join(", ", crashed)}");
     }
 }

@@ -2,14 +2,16 @@ using System.Diagnostics;
 
 namespace EndToEnd.Harness;
 
-/// <summary>Waits for a condition, never for a time: a deadline bounds each wait, and its failure says what did not come.</summary>
+/// <summary>
+/// Waits for a condition instead of a fixed time. Every wait has a timeout, and the failure names the condition that was not met.
+/// </summary>
 public static class Until
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(15);
 
-    /// <summary>Waits until the probe returns something.</summary>
-    /// <param name="pace">Between two looks; shorter for what is over at once.</param>
+    /// <summary>Waits until the probe returns a non-null value.</summary>
+    /// <param name="pace">Polling interval. Use a shorter one for short-lived states.</param>
     public static async Task<T> Found<T>(string what, Func<Task<T?>> probe, TimeSpan? patience = null, TimeSpan? pace = null)
         where T : class
     {
@@ -22,7 +24,7 @@ public static class Until
             }
 
             var waited = Stopwatch.GetElapsedTime(started);
-            Assert.True(waited < (patience ?? Patience), $"after {waited.TotalSeconds:F1} s still not so: {what}");
+            Assert.True(waited < (patience ?? Patience), $"timed out after {waited.TotalSeconds:F1} s waiting until: {what}");
             await Task.Delay(pace ?? Pace);
         }
     }

@@ -2,10 +2,13 @@ using Pryv.V1;
 
 namespace EndToEnd.Harness;
 
-/// <summary>What must hold of the writers' counters afterwards, on every node.</summary>
+/// <summary>Checks the writers' counters on a node after a test.</summary>
 public static class WriterChecks
 {
-    /// <summary>Value and version are the number of acknowledged writes: each is there, none counted twice.</summary>
+    /// <summary>
+    /// Asserts that each counter's value and version equal its number of acknowledged writes, so that none was lost or applied
+    /// twice.
+    /// </summary>
     public static async Task HoldOnAsync(this Writers writers, Node node)
     {
         Assert.Empty(writers.Surprises);

@@ -6,8 +6,8 @@ using Pryvd.Rpc;
 namespace EndToEnd.Harness;
 
 /// <summary>
-/// Clients that write without pause, each a counter of its own, through the sockets of given nodes: one request id a write,
-/// repeated under that id until it is acknowledged.
+/// Clients that each increment their own counter continuously, through the sockets of the given nodes. Each write has one request
+/// id and is retried with that id until it is acknowledged.
 /// </summary>
 public sealed class Writers : IAsyncDisposable
 {
@@ -39,7 +39,7 @@ public sealed class Writers : IAsyncDisposable
         }
     }
 
-    /// <summary>What came back that a client cannot handle by a retry; nothing should.</summary>
+    /// <summary>Errors that a client cannot handle by retrying. There should be none.</summary>
     public IReadOnlyList<string> Surprises
     {
         get
@@ -53,17 +53,17 @@ public sealed class Writers : IAsyncDisposable
 
     public static string KeyOf(int client) => $"counter{client}";
 
-    /// <summary>How many writes of a client were acknowledged, by client.</summary>
+    /// <summary>The number of acknowledged writes per client.</summary>
     public IReadOnlyList<long> Counts => _acknowledged;
 
-    /// <summary>Waits until this many more were acknowledged.</summary>
+    /// <summary>Waits until this many more writes are acknowledged.</summary>
     public Task<TimeSpan> MoreAsync(int count)
     {
         var goal = Acknowledged + count;
         return Until.Holds($"{count} more writes are acknowledged", () => Task.FromResult(Acknowledged >= goal));
     }
 
-    /// <summary>The longest time between two acknowledgements, from an instant on.</summary>
+    /// <summary>Returns the longest time between two acknowledgements since the given timestamp.</summary>
     public TimeSpan LongestPauseSince(long timestamp)
     {
         lock (_gate)
@@ -73,7 +73,7 @@ public sealed class Writers : IAsyncDisposable
         }
     }
 
-    /// <summary>Nothing is written while something is done.</summary>
+    /// <summary>Pauses all writers while the action runs.</summary>
     public async Task HoldAsync(Func<Task> meanwhile)
     {
         _held = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -83,7 +83,7 @@ public sealed class Writers : IAsyncDisposable
         _held = null;
     }
 
-    /// <summary>No new write begins; each client finishes the one it is at.</summary>
+    /// <summary>Stops the writers after their current writes have finished.</summary>
     public async Task StopAsync()
     {
         await _stop.CancelAsync();
@@ -100,7 +100,7 @@ public sealed class Writers : IAsyncDisposable
     {
         while (!_stop.IsCancellationRequested)
         {
-            // Counted first: who holds the writers then sees this one, or this one sees that they are held.
+            // Increment first, so that either the pausing thread sees this writer, or this writer sees the pause.
             Interlocked.Increment(ref _writing);
             if (_held is { } held)
             {
@@ -127,7 +127,7 @@ public sealed class Writers : IAsyncDisposable
         }
     }
 
-    /// <summary>Tries until it is answered; null when the answer is one that no retry heals, or none ever came.</summary>
+    /// <summary>Retries until the call succeeds. Returns null after a non-retryable error or a timeout.</summary>
     private async Task<T?> PersistAsync<T>(Func<AsyncUnaryCall<T>> call)
         where T : class
     {

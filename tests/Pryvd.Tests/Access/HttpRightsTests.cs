@@ -10,12 +10,12 @@ using Pryvd.Tests.Web;
 
 namespace Pryvd.Tests.Access;
 
-/// <summary>G6: each method of the API answers those callers whom the manual names, and refuses all others.</summary>
+/// <summary>G6: each API method accepts the callers that the manual lists, and rejects all others.</summary>
 public sealed class HttpRightsTests(WebNode web) : IClassFixture<WebNode>
 {
     private const string NoRequest = "[";
 
-    /// <summary>A group of nobody.</summary>
+    /// <summary>A group id that has no members.</summary>
     private const string Group = "64201";
 
     [Fact]
@@ -50,7 +50,10 @@ public sealed class HttpRightsTests(WebNode web) : IClassFixture<WebNode>
         await HoldsForAsync("local socket: other users", "--clear-groups");
     }
 
-    /// <summary>Asks every method, in a way that never gets as far as doing something: the request is refused as soon as it is read, and who may not ask is refused before.</summary>
+    /// <summary>
+    /// Calls every method with an invalid request, so that nothing is executed. Authorized callers get a parse error, and all
+    /// others are rejected before parsing.
+    /// </summary>
     private static async Task HoldsAsync(string who, HttpClient door, string? token)
     {
         var rights = RightsTable.Of(who);
@@ -84,13 +87,13 @@ public sealed class HttpRightsTests(WebNode web) : IClassFixture<WebNode>
         }
     }
 
-    /// <summary>The same as a user of this machine who is not root.</summary>
+    /// <summary>Calls every method as a local user other than root.</summary>
     private async Task HoldsForAsync(string who, params string[] groups)
     {
         var rights = RightsTable.Of(who);
         var methods = RightsTable.Methods.Where(method => !method.IsClientStreaming).ToList();
         var config = string.Join("next\n", methods.Select(method => $"""
-            url = "http://localhost/v1/{RightsTable.PathOf(method)}{(Acts.Changes(method.Name) ? "" : RightsTable.HasReveal(method) ? "?reveal=true" : "?no.such=field")}"
+            url = "http://localhost/v1/{RightsTable.PathOf(method)}{QueryOf(method)}"
             {(Acts.Changes(method.Name) ? $"data = \"{NoRequest}\"" : "")}
             unix-socket = "{web.Node.Socket}"
             output = "/dev/null"
@@ -104,8 +107,28 @@ public sealed class HttpRightsTests(WebNode web) : IClassFixture<WebNode>
         Assert.Equal(methods.Count, codes.Length);
         foreach (var (method, code) in methods.Zip(codes))
         {
-            var isAllowed = Acts.Changes(method.Name) ? rights.Change : RightsTable.HasReveal(method) ? rights.Secrets : rights.Look;
+            var isAllowed = IsAllowed(method);
             Assert.True(isAllowed == code is not ("000" or "401" or "403"), $"{who}, {RightsTable.PathOf(method)}: {code}");
+        }
+
+        static string QueryOf(MethodDescriptor method)
+        {
+            if (Acts.Changes(method.Name))
+            {
+                return "";
+            }
+
+            return RightsTable.HasReveal(method) ? "?reveal=true" : "?no.such=field";
+        }
+
+        bool IsAllowed(MethodDescriptor method)
+        {
+            if (Acts.Changes(method.Name))
+            {
+                return rights.Change;
+            }
+
+            return RightsTable.HasReveal(method) ? rights.Secrets : rights.Look;
         }
     }
 

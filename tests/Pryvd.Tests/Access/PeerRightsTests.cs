@@ -14,13 +14,15 @@ using Machine = Pryvd.Tests.Sessions.Machine;
 
 namespace Pryvd.Tests.Access;
 
-/// <summary>G6: what people on other nodes, and strangers, may ask for on the peer port is what the manual says.</summary>
+/// <summary>
+/// G6: the peer port grants clients on other nodes, and unknown callers, exactly the rights that the manual lists.
+/// </summary>
 public sealed class PeerRightsTests : IAsyncLifetime
 {
-    /// <summary>No message: a call that gets so far is refused without doing anything.</summary>
+    /// <summary>An invalid protobuf message. A call that passes authorization then fails without doing anything.</summary>
     private static readonly ByteString Nonsense = ByteString.CopyFrom(0x08);
 
-    /// <summary>What nodes need of each other. Each checks by itself who may ask.</summary>
+    /// <summary>Methods that nodes call for their own work. Each one does its own authorization.</summary>
     private static readonly string[] OwnWork = ["Hello", "TakeCustody", "Rejoin", "Renew", "Pull", "FetchArtifact", "CollectLogs", "BecomeCandidate"];
 
     private Landscape _land = null!;
@@ -120,7 +122,7 @@ public sealed class PeerRightsTests : IAsyncLifetime
     private GrpcChannel ChannelOf(Func<X509Certificate2> certificate) => GrpcChannel.ForAddress(
         $"https://{Asked.Host.Address}", new GrpcChannelOptions { HttpHandler = GrpcTransport.MutualTls(certificate, (_, _, _, _) => true), DisposeHttpClient = true, MaxSendMessageSize = null });
 
-    /// <summary>Calls any method with one message, and hears how it ends, or that it goes on.</summary>
+    /// <summary>Calls any method with one message and returns its status, or OK once the first response arrives.</summary>
     private static async Task<StatusCode> AskAsync(GrpcChannel channel, string service, string name, byte[] request)
     {
         var bytes = Marshallers.Create<byte[]>(item => item, item => item);

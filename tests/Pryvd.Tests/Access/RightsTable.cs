@@ -11,7 +11,7 @@ internal static class RightsTable
 
     private static readonly IReadOnlyDictionary<string, Rights> Rows = Read();
 
-    /// <summary>All services for people and programs, as the protos have them.</summary>
+    /// <summary>All methods of the public API, from the protobuf descriptors.</summary>
     public static IReadOnlyList<MethodDescriptor> Methods { get; } = MethodsOf("pryv.v1");
 
     public static IReadOnlyList<MethodDescriptor> MethodsOf(string package) =>
@@ -25,8 +25,8 @@ internal static class RightsTable
 
     public static bool HasReveal(MethodDescriptor method) => method.InputType.FindFieldByName("reveal") is not null;
 
-    /// <summary>What the row for a caller allows.</summary>
-    /// <param name="who">The caller, as its row calls it.</param>
+    /// <summary>Returns the rights in a caller's row.</summary>
+    /// <param name="who">The caller, as named in the table.</param>
     public static Rights Of(string who) => Rows.GetValueOrDefault(who) ?? throw new KeyNotFoundException($"'{Chapter}' has no row for '{who}', but for {string.Join("; ", Rows.Keys)}");
 
     private static Dictionary<string, Rights> Read()
@@ -39,5 +39,5 @@ internal static class RightsTable
     }
 }
 
-/// <summary>Whether a caller may look, see secrets, and change something.</summary>
+/// <summary>Whether a caller may read, see secrets, and make changes.</summary>
 internal sealed record Rights(bool Look, bool Secrets, bool Change);

@@ -11,7 +11,9 @@ using Actor = Pryvd.Model.Actor;
 
 namespace Pryvd.Tests.Access;
 
-/// <summary>G6: an observer with the tag operate=no does its work, and whoever has its disk can do no more than that.</summary>
+/// <summary>
+/// G6: an observer with the tag operate=no can run its instances, and an attacker with its disk can do no more than that.
+/// </summary>
 public sealed class StolenObserverTests(OneNode cluster) : IClassFixture<OneNode>
 {
     private const string Template = """
@@ -40,7 +42,7 @@ public sealed class StolenObserverTests(OneNode cluster) : IClassFixture<OneNode
         await Within.UntilAsync(() => !observer.Session.Store.Read().State.Nodes.FindLiving("far")!.MayOperate());
         Assert.Equal("\"of token\"", await OpenAsync(observer, "token"));
         Assert.Equal("\"of db.main\"", await OpenAsync(observer, "db.main"));
-        Assert.Contains("cluster:other is not opened for node far", (await Ask.RefusedAsync(StatusCode.PermissionDenied, () => OpenAsync(observer, "other"))).Status.Detail, StringComparison.Ordinal);
+        Assert.Contains("Node far may not read cluster:other", (await Ask.RefusedAsync(StatusCode.PermissionDenied, () => OpenAsync(observer, "other"))).Status.Detail, StringComparison.Ordinal);
         await PeopleSeeNoSecretsAsync(observer);
         await PeopleChangeNoInstanceThereAsync(observer);
         Assert.Contains("Use another node", (await Ask.RefusedAsync(StatusCode.PermissionDenied, async () => await observer.Vars.SetVarsAsync(Ask.Set("", "x", "1"), Ask.InTime))).Status.Detail, StringComparison.Ordinal);
@@ -63,14 +65,14 @@ public sealed class StolenObserverTests(OneNode cluster) : IClassFixture<OneNode
         Assert.Contains("operate is yes or no", refused.Status.Detail, StringComparison.Ordinal);
     }
 
-    /// <summary>As the node does for its instances.</summary>
+    /// <summary>Decrypts a secret the way the node does for its instances.</summary>
     private static async Task<string> OpenAsync(TestNode node, string key)
     {
         var item = node.Session.Store.Read().State.Vars.Find(new VarName(VarScope.Cluster, key))!;
         return (await new SecretOpening(node.Host, node.Leader).OpenAsync([item], new Actor("far", -1, 0), DateTime.UtcNow + Within.Patience, CancellationToken.None))[0];
     }
 
-    /// <summary>Not even those that the node opens for its instances, whatever they ask with.</summary>
+    /// <summary>No API method reveals a secret, not even one that the node decrypts for its own instances.</summary>
     private static async Task PeopleSeeNoSecretsAsync(TestNode observer)
     {
         Assert.Equal(new Rights(true, false, false), RightsTable.Of("local socket of an observer with the tag `operate=no`: root and the group `pryvd`"));
@@ -81,11 +83,11 @@ public sealed class StolenObserverTests(OneNode cluster) : IClassFixture<OneNode
             var reveal = (byte)(method.InputType.FindFieldByName("reveal").FieldNumber << 3);
             using var call = observer.Channel.CreateCallInvoker().AsyncServerStreamingCall(new Method<byte[], byte[]>(MethodType.ServerStreaming, method.Service.FullName, method.Name, bytes, bytes), null, Ask.InTime, [reveal, 1]);
             var refused = await Ask.RefusedAsync(StatusCode.PermissionDenied, () => call.ResponseStream.MoveNext(CancellationToken.None));
-            Assert.Contains("nor see its secrets. Use another node", refused.Status.Detail, StringComparison.Ordinal);
+            Assert.Contains("read its secrets. Use another node", refused.Status.Detail, StringComparison.Ordinal);
         }
     }
 
-    /// <summary>No other node is asked for what is on this one.</summary>
+    /// <summary>Requests for local instances are not forwarded, so the observer itself must reject them.</summary>
     private static async Task PeopleChangeNoInstanceThereAsync(TestNode observer)
     {
         var components = new Pryv.V1.Components.ComponentsClient(observer.Channel);
@@ -112,7 +114,7 @@ public sealed class StolenObserverTests(OneNode cluster) : IClassFixture<OneNode
         });
         await Within.UntilAsync(() => node.Session.Store.Read().State.Nodes.FindLiving("far") is not null);
 
-        // No agent reports here, so the leader does not hear that it is ready.
+        // No agent runs in this test, so mark the node as ready directly.
         var ready = RequestIds.Envelope("", new Actor("n1", -1, 0), "test");
         ready.ChangeNodeState = new ChangeNodeState { Node = node.Session.NodeId, From = "commissioning", To = "ready" };
         await LeaderCalls.ProposeAsync(Node.Session, ready);

@@ -3,7 +3,9 @@ using Pryvd.Agent.Files;
 
 namespace Pryvd.Tests.Access;
 
-/// <summary>Why a template fails stands in the status of its instance, which everybody may read. It never repeats the value of a variable.</summary>
+/// <summary>
+/// A template error appears in the instance's status, which any caller may read, so it must never contain a variable's value.
+/// </summary>
 public sealed class TemplateErrorTests
 {
     private const string Secret = "s3cr3t-Zq81";

@@ -7,7 +7,7 @@ using Pryvd.Web;
 
 namespace Pryvd.Tests.Access;
 
-/// <summary>A certificate and two tokens for HTTP on other machines.</summary>
+/// <summary>A certificate and two tokens for remote HTTP access.</summary>
 internal sealed class TokenFiles : IDisposable
 {
     public const string Reader = "0123456789abcdef0123456789abcdef";

@@ -3,7 +3,7 @@ using Pryv.V1;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>Requests that many tests make, and what they may answer.</summary>
+/// <summary>Builds requests that many tests send, and checks their replies.</summary>
 internal static class Ask
 {
     public static SetVarsRequest Set(string scope, string key, string json, bool secret = false, long? ifVersion = null)
@@ -27,7 +27,7 @@ internal static class Ask
         return refusal;
     }
 
-    /// <summary>The next messages of a stream.</summary>
+    /// <summary>Reads the next messages of a stream.</summary>
     public static async Task<List<T>> NextAsync<T>(this AsyncServerStreamingCall<T> call, int count)
     {
         var items = new List<T>();

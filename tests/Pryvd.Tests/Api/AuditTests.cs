@@ -5,7 +5,9 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>Requirement V4: who did what, from which socket peer, and how it ended, is in the audit log; values are not.</summary>
+/// <summary>
+/// Requirement V4: the audit log records the caller, the socket peer, the action and its outcome, but no values.
+/// </summary>
 public sealed class AuditTests(OneNode cluster) : IClassFixture<OneNode>
 {
     private TestNode Node => cluster.Node;
@@ -49,7 +51,7 @@ public sealed class AuditTests(OneNode cluster) : IClassFixture<OneNode>
         Assert.DoesNotContain(Node.Log.Of(LogCategory.Audit), line => line.Contains("/List", StringComparison.Ordinal) || line.Contains("/Resolve", StringComparison.Ordinal));
     }
 
-    /// <summary>What instances write, and what backups have, may be about people.</summary>
+    /// <summary>Instance logs and backups may contain personal data.</summary>
     [Fact]
     public async Task Who_read_what_people_wrote_is_on_record()
     {
@@ -67,7 +69,7 @@ public sealed class AuditTests(OneNode cluster) : IClassFixture<OneNode>
         await new Backups.BackupsClient(Node.Channel).TakeBackupAsync(new TakeBackupRequest { Subject = "diary/0", Copy = "0123456789", Folder = "/root/taken" }, Ask.InTime);
         Assert.Contains($"by uid {Libc.EffectiveUser()}", Single("backup 01234567 of diary/0 to /root/taken"), StringComparison.Ordinal);
 
-        // This node runs no programs, but who wanted one is on record before that.
+        // This node cannot run programs, but the request is audited before it fails.
         using var visit = new Programs.ProgramsClient(Node.Channel).RunProgram(Ask.InTime);
         await visit.RequestStream.WriteAsync(new ProgramInput { Order = new ProgramOrder { Instance = "diary/0", Command = { "cat", "secrets" } } });
         await Assert.ThrowsAsync<RpcException>(() => visit.ResponseStream.MoveNext(CancellationToken.None));

@@ -2,7 +2,7 @@ using Pryv.V1;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>Invariant 12, on a node whose clock is set while it runs.</summary>
+/// <summary>Tests invariant 12 on a node whose clock is changed while it runs.</summary>
 public sealed class ClusterClockTests
 {
     [Theory]
@@ -45,7 +45,7 @@ public sealed class ClusterClockTests
         await AllUsableAsync(node, token.Id);
     }
 
-    /// <summary>The clock is so far off for more than an hour.</summary>
+    /// <summary>Sets the clock to the given offset and simulates an hour passing with it.</summary>
     private static async Task StayAsync(TestNode node, TimeSpan off)
     {
         node.Clock.Ahead = node.Clock.Passed + off;

@@ -6,14 +6,14 @@ using Pryvd.Tests.Planning;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>R1, O5: what is said of an instance is not what its node said before it was gone.</summary>
+/// <summary>R1, O5: the last report of a dead or removed node is not shown as the current state of an instance.</summary>
 public sealed class ComponentMessagesTests
 {
     [Theory]
     [InlineData(NodeState.Ready, "healthy", "")]
     [InlineData(NodeState.Maintenance, "healthy", "")]
-    [InlineData(NodeState.Dead, "unknown", "node n1 is dead; it said healthy last")]
-    [InlineData(NodeState.Decommissioned, "unknown", "its node was taken out of the cluster; it said healthy last")]
+    [InlineData(NodeState.Dead, "unknown", "node n1 is dead; it last reported healthy")]
+    [InlineData(NodeState.Decommissioned, "unknown", "its node was taken out of the cluster; it last reported healthy")]
     public void The_word_of_a_silent_or_gone_node_is_not_taken_for_the_state(NodeState node, string state, string detail)
     {
         var world = new PlanWorld();
@@ -29,7 +29,7 @@ public sealed class ComponentMessagesTests
         Assert.Equal((state, detail), (told.State, told.Detail));
     }
 
-    /// <summary>S7: it does not come back by itself, and the detail names what brings it back.</summary>
+    /// <summary>S7: the instance does not recover automatically, and the detail names the command that restores it.</summary>
     [Fact]
     public void What_had_its_data_on_a_node_that_is_gone_has_lost_it()
     {
@@ -47,7 +47,7 @@ public sealed class ComponentMessagesTests
         Assert.Contains("'pryvd backup restore core/0'", told.Detail, StringComparison.Ordinal);
     }
 
-    /// <summary>R5: whoever waits for a component waits until no instance lacks anything.</summary>
+    /// <summary>R5: waiting for a component ends only when no instance has an unmet condition.</summary>
     [Theory]
     [InlineData("healthy", "", "")]
     [InlineData("healthy", "its changed checks have not passed yet", "runs on n1, but its changed checks have not passed yet")]
@@ -71,9 +71,9 @@ public sealed class ComponentMessagesTests
         world.PutComponent(TestSpec.Of("web", 1));
         Assert.Equal("is to be removed", Told(world, 1).Missing);
         world.PutComponent(TestSpec.Of("web", 1), stopped: true);
-        Assert.Equal("is to stop, and is healthy on n1", Told(world, 1).Missing);
+        Assert.Equal("should stop, but is healthy on n1", Told(world, 1).Missing);
         world.SetStatus(new InstanceId("web", 1), InstanceState.Stopped);
-        Assert.Equal("is to stop, and may be starting on n1", Told(world, 1).Missing);
+        Assert.Equal("should stop, but may be starting on n1", Told(world, 1).Missing);
         world.Settle();
         Assert.All(ComponentMessages.Of(world.State, world.State.Running.Components["web"]).Instances, instance => Assert.Equal("", instance.Missing));
     }

@@ -49,7 +49,7 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
         await Components.DeleteComponentAsync(new DeleteComponentRequest { Name = "shared-a" }, Ask.InTime);
     }
 
-    /// <summary>The first answer may be lost with the leader that gave it; the second one says the same.</summary>
+    /// <summary>The first reply may be lost with the leader that sent it. The reply to the retry must be the same.</summary>
     [Fact]
     public async Task An_apply_that_is_sent_again_says_what_it_changed()
     {
@@ -86,7 +86,7 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
         var request = new ExplainInstanceRequest { Instance = "told/0", Mode = new ReadMode { Stale = true } };
         var reply = await Components.ExplainInstanceAsync(request, Ask.InTime);
         Assert.Equal(("told/0", true), (reply.Instance.Id, reply.Info.Stale));
-        Assert.Contains("leader alone", Assert.Single(reply.Next), StringComparison.Ordinal);
+        Assert.Contains("only the leader", Assert.Single(reply.Next), StringComparison.Ordinal);
         request.Instance = "told/7";
         await Ask.RefusedAsync(StatusCode.NotFound, async () => await Components.ExplainInstanceAsync(request, Ask.InTime));
         request.Instance = "nobody/0";
@@ -204,10 +204,10 @@ public sealed class ComponentServiceTests(OneNode cluster) : IClassFixture<OneNo
 
         await Components.ChangeComponentAsync(new ChangeComponentRequest { Target = "site/0", Change = "restart" }, Ask.InTime);
         told = (await instances.NextAsync(1))[0].Instance;
-        Assert.Equal(("healthy", "its node has not taken up the newest order yet", true), (told.State, told.Detail, told.Outdated));
+        Assert.Equal(("healthy", "its node has not applied the latest assignment yet", true), (told.State, told.Detail, told.Outdated));
 
-        // Steps that come close together are told as one.
-        for (var missing = "?"; missing != "is healthy on n1 (its node has not taken up the newest order yet)";)
+        // Changes in quick succession may be merged into one message.
+        for (var missing = "?"; missing != "is healthy on n1 (its node has not applied the latest assignment yet)";)
         {
             missing = (await components.NextAsync(1))[0].Component.Instances[0].Missing;
         }

@@ -6,7 +6,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>O1: from a file that names machines to what an operator sees, on a real node.</summary>
+/// <summary>O1: tests discovery on a real node, from a file that lists machines to what an operator sees.</summary>
 public sealed class DiscoveryTests(OneNode cluster) : IClassFixture<OneNode>, IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -31,7 +31,7 @@ public sealed class DiscoveryTests(OneNode cluster) : IClassFixture<OneNode>, ID
         File.Delete(path);
         await Within.UntilAsync(() => Node.Session.Store.Read().State.Sources["hosts"].Problem.Length > 0);
         Assert.Equal(found, await MachinesAsync("hosts"));
-        Assert.Contains(Node.Log.Lines, line => line.Contains("Source \\\"hosts\\\" of machines", StringComparison.Ordinal));
+        Assert.Contains(Node.Log.Lines, line => line.Contains("Discovery source \\\"hosts\\\"", StringComparison.Ordinal));
 
         await File.WriteAllTextAsync(path, "web-1\n");
         await Within.UntilAsync(async () => (await MachinesAsync("hosts")).Any(machine => machine is { Name: "n1", Joined: true, MissingSinceMs: > 0 }));
@@ -48,14 +48,14 @@ public sealed class DiscoveryTests(OneNode cluster) : IClassFixture<OneNode>, ID
         broken.Start();
         await SetAsync("broken", $$"""{"http": "http://{{broken.LocalEndpoint}}/", "every": "1s"}""");
 
-        // The client may try a lost connection again at once, so that four of them are no four questions yet.
+        // The client may retry a lost connection immediately, so four connections do not always mean four polls.
         for (var asked = 0; asked < 4 || (await EventsAsync()).Count == 0; asked++)
         {
             (await broken.AcceptTcpClientAsync().WaitAsync(Within.Patience)).Dispose();
         }
 
         Assert.Equal("source.problem", Assert.Single(await EventsAsync()).Kind);
-        Assert.Single(Node.Log.Lines, line => line.Contains("Source \\\"broken\\\" of machines", StringComparison.Ordinal));
+        Assert.Single(Node.Log.Lines, line => line.Contains("Discovery source \\\"broken\\\"", StringComparison.Ordinal));
 
         async Task<IReadOnlyList<Event>> EventsAsync() => (await Node.Events.ListEventsAsync(new ListEventsRequest { Subject = "source/broken" }, Ask.InTime)).Events;
     }

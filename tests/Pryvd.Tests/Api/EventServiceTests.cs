@@ -3,7 +3,7 @@ using Pryv.V1;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>Requirement O6: events are followable from any position, without gap or repeat.</summary>
+/// <summary>Requirement O6: events can be followed from any position, without gaps or repeats.</summary>
 public sealed class EventServiceTests(OneNode cluster) : IClassFixture<OneNode>
 {
     private const string Nothing = "0:0:0";

@@ -6,16 +6,16 @@ using Actor = Pryvd.Model.Actor;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>Instances as the cluster sees them, where no agent runs any.</summary>
+/// <summary>Records instances in the cluster state without an agent that runs them.</summary>
 internal static class HealthyInstance
 {
-    /// <summary>Applies a new component and says of its instances that they are healthy on the node.</summary>
+    /// <summary>Applies a new component, places its instances on a node and records them as healthy.</summary>
     /// <param name="node">The leader.</param>
-    /// <param name="component">Its name.</param>
-    /// <param name="more">Further lines of the file. The port http is there.</param>
-    /// <param name="port">The number of that port for the first instance; the others have the next ones.</param>
-    /// <param name="count">How many there are.</param>
-    /// <param name="on">Name of the node that has them.</param>
+    /// <param name="component">Name of the component.</param>
+    /// <param name="more">Additional lines for the component file, which already defines the port http.</param>
+    /// <param name="port">Number of that port for the first instance. The other instances get the following numbers.</param>
+    /// <param name="count">Number of instances.</param>
+    /// <param name="on">Name of the node to place the instances on.</param>
     public static async Task PutAsync(TestNode node, string component, string more, int port, int count = 1, string on = "n1")
     {
         var file = new ComponentFile { Name = "test.yaml", Yaml = $"component: {component}\ncommand: [/bin/x]\ncount: {count}\nports: {{ http: auto }}\n{more}" };

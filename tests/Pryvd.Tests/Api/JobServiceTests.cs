@@ -6,7 +6,7 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>R9, O3: jobs as clients see them, on a node that leads.</summary>
+/// <summary>R9, O3: tests the job API on a leader.</summary>
 public sealed class JobServiceTests(OneNode cluster) : IClassFixture<OneNode>
 {
     private static readonly OperateNodeRequest Drain = new() { Node = "n1", Action = "drain", Cause = "new disk" };
@@ -16,7 +16,7 @@ public sealed class JobServiceTests(OneNode cluster) : IClassFixture<OneNode>
     [Fact]
     public async Task A_drain_is_a_job_that_a_watch_follows_to_its_end_and_who_asks_again_gets_the_same()
     {
-        // It has nowhere else to go, so the drain is not over before it is looked at.
+        // No other node can take this instance, so the drain is still running when the test inspects it.
         await HealthyInstance.PutAsync(Node, "stays", "home: anywhere\n", port: 20_000);
         var id = Assert.Single((await Node.Nodes.OperateNodeAsync(Drain, Ask.InTime)).Versions);
         Assert.Equal(id, Assert.Single((await Node.Nodes.OperateNodeAsync(Drain, Ask.InTime)).Versions));
@@ -42,7 +42,7 @@ public sealed class JobServiceTests(OneNode cluster) : IClassFixture<OneNode>
         Assert.Equal("ready", (await Node.Nodes.GetNodeAsync(new GetNodeRequest { Node = "n1" }, Ask.InTime)).Node.State);
     }
 
-    /// <summary>M13: with a node of the first release a drain works as it did there, and can be repeated.</summary>
+    /// <summary>M13: while a node runs the first release, a drain works as it did in that release and can be repeated.</summary>
     [Fact]
     public async Task While_a_node_does_not_know_jobs_a_drain_is_none_and_a_roll_is_refused()
     {

@@ -5,7 +5,7 @@ using Pryvd.Tests.Planning;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>V7: what only machines can see reaches people in words.</summary>
+/// <summary>V7: conditions that only a machine can detect are shown to operators as notices.</summary>
 public sealed class MachineNoticesTests
 {
     [Fact]

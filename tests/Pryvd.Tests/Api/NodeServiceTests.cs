@@ -3,7 +3,7 @@ using Pryv.V1;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>Requirements M4 and M6: nodes as the cluster knows them, and what it remembers for their names.</summary>
+/// <summary>Requirements M4 and M6: tests the node API, including the settings that the cluster stores for a node name.</summary>
 public sealed class NodeServiceTests(OneNode cluster) : IClassFixture<OneNode>
 {
     private TestNode Node => cluster.Node;

@@ -2,7 +2,9 @@ using Pryvd.Api;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>M9: the timing that is recommended is one of a few values, and none other than the present one while that is enough.</summary>
+/// <summary>
+/// M9: the recommended election timeout is one of a few round values, and stays at the current value while that is sufficient.
+/// </summary>
 public sealed class NodeStatusTests
 {
     [Theory]

@@ -3,7 +3,7 @@ using Pryvd.Model.Notices;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>V1: a bad night fits on a page, and nothing that does not serve hides behind something else.</summary>
+/// <summary>V1: the notices of a large incident fit on one page, and no outage is hidden by other notices.</summary>
 public sealed class NoticeListTests
 {
     [Fact]
@@ -13,7 +13,7 @@ public sealed class NoticeListTests
         var shown = NoticeList.Shown(failing.Append(new Notice(AlertCode.InstanceDown, "instance/db/0", "db/0 runs, but with its former file.")).Append(new Notice(AlertCode.DiskProblem, "node/n1", "The disk of n1 is full.")));
 
         Assert.Equal(13, shown.Count);
-        Assert.Equal("490 more instances or components need somebody; 'pryvd component list' shows them.", shown[10].Text);
+        Assert.Equal("490 more instances or components need attention; 'pryvd component list' shows them.", shown[10].Text);
         Assert.Equal(11, shown.Count(notice => notice.IsOutage));
         Assert.Equal(["instance/db/0", "node/n1"], shown.Skip(11).Select(notice => notice.Subject));
     }

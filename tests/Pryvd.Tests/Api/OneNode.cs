@@ -2,12 +2,14 @@ using Pryvd.Model;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>A cluster of one node that the tests of a class share; each uses names of its own.</summary>
+/// <summary>A single-node cluster shared by the tests of a class. Each test must use its own names.</summary>
 public sealed class OneNode : IAsyncLifetime
 {
     public TestNode Node { get; private set; } = null!;
 
-    /// <summary>The cluster notes the first start of a member a moment after it is in; from then on nothing changes by itself.</summary>
+    /// <summary>
+    /// Waits until the cluster has recorded the member's first start. After that the state changes only when a test changes it.
+    /// </summary>
     public async Task InitializeAsync()
     {
         Node = await TestNode.InitAsync();

@@ -5,7 +5,7 @@ using Serilog.Events;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>Keeps every entry of the log, down to the finest, as the JSON line that the daemon would write.</summary>
+/// <summary>Records log entries of all levels as the JSON lines that the daemon would write.</summary>
 internal sealed class RecordedLog : ILogEventSink
 {
     private readonly ConcurrentQueue<string> _lines = new();

@@ -5,7 +5,10 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>G6: certificates renew themselves before they expire, and a voter's own even after.</summary>
+/// <summary>
+/// G6: certificates are renewed automatically before they expire. A voter can renew its own certificate even after it has
+/// expired.
+/// </summary>
 public sealed class RenewalTests
 {
     [Fact]
@@ -35,7 +38,7 @@ public sealed class RenewalTests
         Assert.Equal(after.SerialNumber.ToLowerInvariant(), recorded.Serial);
     }
 
-    /// <summary>An earlier version signed such ones while its clock was ahead.</summary>
+    /// <summary>An earlier version issued such certificates while its clock was ahead.</summary>
     [Theory]
     [InlineData(400)]
     [InlineData(-400)]

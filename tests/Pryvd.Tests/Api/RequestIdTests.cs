@@ -6,7 +6,7 @@ namespace Pryvd.Tests.Api;
 
 public class RequestIdTests
 {
-    /// <summary>Invariant 5: one that is forgotten would be carried out twice when it is sent twice.</summary>
+    /// <summary>Invariant 5: a request type that lacks the interface would be executed twice when it is retried.</summary>
     [Fact]
     public void Every_request_with_an_id_counts_once()
     {

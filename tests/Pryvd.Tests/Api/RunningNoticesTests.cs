@@ -8,7 +8,7 @@ using Pryvd.Tests.Planning;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>V1: the first look at a cluster names what needs a person.</summary>
+/// <summary>V1: the cluster status lists everything that needs an operator's attention.</summary>
 public sealed class RunningNoticesTests
 {
     [Fact]
@@ -24,7 +24,7 @@ public sealed class RunningNoticesTests
         world.SetStatus(new InstanceId("core", 2), InstanceState.Starting);
         Assert.Equal(["core/1 is data_lost: no folder; 'pryvd component explain core/1' says more."], All(world));
 
-        // Checks that fail now and then are no news, but this lasts until somebody helps.
+        // An occasional failed check is not reported, but the second condition lasts until an operator fixes it.
         world.SetStatus(new InstanceId("core", 1), InstanceState.Unhealthy, "503");
         Assert.Empty(All(world));
         world.SetStatus(new InstanceId("core", 1), InstanceState.Unhealthy, $"{StatusNotes.HasFormerUsers}no space left on device", StatusNote.RemovedUsersRemain);
@@ -44,7 +44,7 @@ public sealed class RunningNoticesTests
         Assert.Empty(Outages(world));
     }
 
-    /// <summary>M14: what such a node has is whole, and would be lost by the usual advice.</summary>
+    /// <summary>M14: the data on such a node is intact, and following the usual advice would lose it.</summary>
     [Theory]
     [InlineData(TroubleKind.DiskFilling)]
     [InlineData(TroubleKind.DiskFull)]
@@ -64,7 +64,7 @@ public sealed class RunningNoticesTests
         Assert.All(said, line => Assert.DoesNotMatch("decommission|--lost|forget-data|adopt|recover|accept-loss", line));
     }
 
-    /// <summary>M14: the copy has the node's certificate, which ends with the node.</summary>
+    /// <summary>M14: the copy has the node's certificate, which becomes invalid when the node is decommissioned.</summary>
     [Fact]
     public void Nobody_is_told_to_give_up_a_node_whose_place_a_copy_can_take()
     {
@@ -77,7 +77,7 @@ public sealed class RunningNoticesTests
         var state = world.State with { Nodes = world.State.Nodes.Put(node with { ReportedWarnings = NodeWarnings.From([new NodeWarning(NodeWarningKind.Cloned, "10.0.0.9:7411")]) }) };
 
         Assert.Equal(
-            "n1 is dead; core/0 cannot run before it is back. If that machine is off for good, its copy at 10.0.0.9:7411 takes its place after 'systemctl restart pryvd' there; the data of instances is as old as the copy.",
+            "n1 is dead; core/0 cannot run before it is back. If that machine is permanently down, run 'systemctl restart pryvd' on its copy at 10.0.0.9:7411 to let the copy take over. The data of instances will be as old as the copy.",
             Assert.Single(RunningNotices.Of(state, world.Input.TimeMs)).Text);
     }
 
@@ -93,7 +93,7 @@ public sealed class RunningNoticesTests
         var state = world.State with { Nodes = world.State.Nodes.Put(node with { OldDisk = new OldDisk(60_000, 120_000, new LogIndex(1_000_000)) }) };
 
         Assert.Equal(
-            "n1 came back 60 s ago with its disk as it was on 1970-01-01 00:01 UTC. The cluster has no newer data of core/0, so it goes on with that. If you have newer data, stop the component and bring it into homes/core/0 there.",
+            "n1 came back 60 s ago with its disk as it was on 1970-01-01 00:01 UTC. The cluster has no newer data of core/0, so it continues with the old data. If you have newer data, stop the component and copy the data into homes/core/0 on that node.",
             MachineNotices.Of(state, 180_000).First().Text);
         Assert.DoesNotContain(MachineNotices.Of(state, 120_000 + 49 * 3_600_000), notice => notice.Text.Contains("came back", StringComparison.Ordinal));
     }
@@ -108,7 +108,7 @@ public sealed class RunningNoticesTests
         world.Settle();
         world.SetState("n1", NodeState.Dead);
 
-        Assert.Equal("n1 is dead; core/0, core/1 cannot run before it is back. If it never comes back, 'pryvd node decommission n1' takes it out.", All(world).First());
+        Assert.Equal("n1 is dead; core/0, core/1 cannot run before it is back. If it never comes back, 'pryvd node decommission n1' removes it.", All(world).First());
         Assert.Single(Outages(world));
 
         world.SetState("n1", NodeState.Decommissioned);
@@ -117,7 +117,7 @@ public sealed class RunningNoticesTests
         Assert.All(outages, outage => Assert.Contains("'pryvd component forget-data core/", outage, StringComparison.Ordinal));
 
         world.SetSaved(new InstanceId("core", 0), new InstanceId("core", 1));
-        Assert.Equal(["core/0, core/1 lost their data with a node that was taken out of the cluster: 'pryvd backup restore --lost' brings the last backups to other nodes."], Outages(world));
+        Assert.Equal(["core/0, core/1 lost their data with a node that was removed from the cluster: 'pryvd backup restore --lost' restores the last backups on other nodes."], Outages(world));
     }
 
     [Fact]
@@ -130,7 +130,7 @@ public sealed class RunningNoticesTests
         world.SetStatus(new InstanceId("setup", 0), InstanceState.Stopped, StatusNote.Done.Sentence());
         world.SetState("n1", NodeState.Dead);
 
-        Assert.Equal(["n1 is dead; nothing waits for it."], All(world));
+        Assert.Equal(["n1 is dead; no instance depends on it."], All(world));
     }
 
     [Fact]
@@ -163,7 +163,7 @@ public sealed class RunningNoticesTests
         Assert.Equal((NoticeKind.Run, "hourly/0 was due 10 min ago and has not run; 'pryvd component explain hourly/0' says why. It runs once as soon as it can."), (notice.Kind, notice.Text));
     }
 
-    /// <summary>S7: the former primary waits for its node, and nobody misses it.</summary>
+    /// <summary>S7: the previous primary waits for its node, but that is not an outage.</summary>
     [Fact]
     public void Status_does_not_name_instances_whose_other_copy_has_taken_over()
     {
@@ -175,7 +175,7 @@ public sealed class RunningNoticesTests
         var primary = world.State.Running.Assignments.PrimaryOf(new InstanceId("db", 0))!;
         world.State.Running.Assignments.All.ToList().ForEach(copy => world.SetStatus(copy.Instance, InstanceState.Healthy));
         world.SetState(world.State.Nodes.Find(primary.Node)!.Name, NodeState.Dead);
-        Assert.EndsWith("is dead, which had the primary of db/0; another copy takes over.", Assert.Single(Outages(world)).Replace("db/0.1", "db/0", StringComparison.Ordinal), StringComparison.Ordinal);
+        Assert.EndsWith("is dead and had the primary of db/0; another copy takes over.", Assert.Single(Outages(world)).Replace("db/0.1", "db/0", StringComparison.Ordinal), StringComparison.Ordinal);
 
         world.Pass(TimeSpan.FromMinutes(1));
         world.Settle();

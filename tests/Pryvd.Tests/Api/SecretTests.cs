@@ -9,7 +9,9 @@ using Pryvd.Model;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>A secret is sealed before it is proposed, masked wherever it shows, and opened only when asked, on record.</summary>
+/// <summary>
+/// A secret is encrypted before it is proposed, masked wherever it is shown, and decrypted only on request, with an audit entry.
+/// </summary>
 public sealed class SecretTests(OneNode cluster) : IClassFixture<OneNode>
 {
     private const string Value = "s3cr3t-Zq81";
@@ -62,7 +64,9 @@ public sealed class SecretTests(OneNode cluster) : IClassFixture<OneNode>
         Assert.All(shown, reply => Assert.DoesNotContain(former, reply.ToString(), StringComparison.Ordinal));
     }
 
-    /// <summary>Whoever sets it: a client that knows no secrets, an import, or a node that is commissioned with variables.</summary>
+    /// <summary>
+    /// This holds for every writer: a client that does not know about secrets, an import, or commissioning a node with variables.
+    /// </summary>
     [Fact]
     public async Task Once_secret_always_secret_until_somebody_wants_it_plain()
     {
@@ -97,7 +101,7 @@ public sealed class SecretTests(OneNode cluster) : IClassFixture<OneNode>
         Assert.Equal(2, (await Node.Vars.RollbackVarAsync(new RollbackVarRequest { Key = "back" }, Ask.InTime)).Former);
         Assert.Equal($"\"{Value}\"", await Reveal());
 
-        // What it was before it became a secret is one by now.
+        // The value from before the variable became a secret is now a secret too.
         await Node.Vars.RollbackVarAsync(new RollbackVarRequest { Key = "back", Version = 1 }, Ask.InTime);
         Assert.Equal("\"readable\"", await Reveal());
         Assert.True((await Node.Vars.GetVarAsync(new GetVarRequest { Key = "back" }, Ask.InTime)).Var.Secret);

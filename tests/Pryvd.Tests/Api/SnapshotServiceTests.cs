@@ -4,7 +4,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>Requirement S5: a copy of the cluster's state, taken while writes go on, is whole.</summary>
+/// <summary>Requirement S5: a snapshot of the cluster state that is taken during writes is consistent.</summary>
 public sealed class SnapshotServiceTests(OneNode cluster) : IClassFixture<OneNode>
 {
     private TestNode Node => cluster.Node;

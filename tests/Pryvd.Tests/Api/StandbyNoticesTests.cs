@@ -5,7 +5,9 @@ using Pryvd.Tests.Planning;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>S8: who has one copy of all data hears of a second one, until there is one or somebody has decided.</summary>
+/// <summary>
+/// S8: while data has only one copy, a standby is recommended until one exists or the operator turns the advice off.
+/// </summary>
 public sealed class StandbyNoticesTests
 {
     private readonly PlanWorld _world = new();
@@ -22,7 +24,7 @@ public sealed class StandbyNoticesTests
     {
         Assert.Empty(StandbyNotices.Of(_world.State));
         _world.AddNode("n2", new NodeCapacity(8_000, 8_000));
-        Assert.StartsWith("The data of db/0 and 1 more is on one machine alone", Assert.Single(StandbyNotices.Of(_world.State)).Text, StringComparison.Ordinal);
+        Assert.StartsWith("The data of db/0 and 1 more is on only one machine", Assert.Single(StandbyNotices.Of(_world.State)).Text, StringComparison.Ordinal);
 
         _world.Set("pryvd.standby", "\"0s\"");
         Assert.Empty(StandbyNotices.Of(_world.State));

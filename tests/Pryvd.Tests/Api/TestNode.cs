@@ -21,7 +21,10 @@ using Serilog.Extensions.Logging;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>A node of this process with log, state and peer port, and its services on a real local socket. No agent reports, so nothing is placed here.</summary>
+/// <summary>
+/// An in-process node with log, state, peer port, and services on a real local socket. It has no agent, so no instances are
+/// placed on it.
+/// </summary>
 public sealed class TestNode : IAsyncDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -51,17 +54,17 @@ public sealed class TestNode : IAsyncDisposable
 
     internal NodeHealth Health { get; }
 
-    /// <summary>What an agent would count.</summary>
+    /// <summary>The counters that an agent would update.</summary>
     internal InstanceCounts Counts { get; } = new();
 
-    /// <summary>What instances would say in StatsD.</summary>
+    /// <summary>The metrics that instances would send over StatsD.</summary>
     internal StatsdSeries Said { get; } = new();
 
     internal string Socket => _socket.Path;
 
     public ClusterSession Session => Host.RequireSession();
 
-    /// <summary>Where HTTP answers besides the local socket; null for nowhere.</summary>
+    /// <summary>The TCP endpoint for HTTP, or null if HTTP is served only on the local socket.</summary>
     internal IPEndPoint? Http { get; private set; }
 
     internal RecordedLog Log => _log;
@@ -80,7 +83,7 @@ public sealed class TestNode : IAsyncDisposable
 
     internal Snapshots.SnapshotsClient Snapshots => new(Channel);
 
-    /// <summary>A node in no cluster.</summary>
+    /// <summary>Starts a node that is not in any cluster.</summary>
     internal static async Task<TestNode> StartAsync(string name, WatchLimits? limits = null, bool withPort = false, StreamServer? streams = null, RemoteCallers? callers = null)
     {
         var node = new TestNode(name);
@@ -96,7 +99,7 @@ public sealed class TestNode : IAsyncDisposable
         return node;
     }
 
-    /// <summary>The first node of a cluster, leading.</summary>
+    /// <summary>Starts the first node of a new cluster and waits until it is the leader.</summary>
     internal static async Task<TestNode> InitAsync(WatchLimits? limits = null, bool withPort = false, StreamServer? streams = null, RemoteCallers? callers = null)
     {
         var node = await StartAsync("n1", limits, withPort, streams, callers);
@@ -105,7 +108,7 @@ public sealed class TestNode : IAsyncDisposable
         return node;
     }
 
-    /// <summary>A connection of its own, so that its flow control is its own.</summary>
+    /// <summary>Creates a channel on a separate connection, which has its own flow control.</summary>
     internal GrpcChannel NewChannel() => GrpcChannel.ForAddress("http://localhost", new GrpcChannelOptions
     {
         HttpHandler = GrpcTransport.UnixSocket(_folder.In("pryvd.sock")),

@@ -5,7 +5,10 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>Requirements M10 and G6: who may join is decided by tokens that the cluster knows only by their hash; invariant 5 for their making.</summary>
+/// <summary>
+/// Requirements M10 and G6: tokens decide which nodes may join, and the cluster stores only their hashes. Also tests invariant 5
+/// for token creation.
+/// </summary>
 public sealed class TokenServiceTests(OneNode cluster) : IClassFixture<OneNode>
 {
     private TestNode Node => cluster.Node;

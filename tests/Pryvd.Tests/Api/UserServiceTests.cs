@@ -58,7 +58,7 @@ public sealed class UserServiceTests(OneNode cluster) : IClassFixture<OneNode>
         await Ask.RefusedAsync(expected, async () => await Users.AddUsersAsync(Add("bad", user), Ask.InTime));
     }
 
-    /// <summary>S9: without the refusal the second ana would be deleted with the first one.</summary>
+    /// <summary>S9: without the rejection, the new user ana would be deleted together with the removed one.</summary>
     [Fact]
     public async Task An_instance_that_does_not_run_gets_nobody_whose_name_it_is_about_to_delete()
     {
@@ -68,7 +68,7 @@ public sealed class UserServiceTests(OneNode cluster) : IClassFixture<OneNode>
         await Users.RemoveUsersAsync(new RemoveUsersRequest { Component = "left", Names = { "ana" } }, Ask.InTime);
 
         var refusal = await Ask.RefusedAsync(StatusCode.FailedPrecondition, async () => await Users.AddUsersAsync(Add("left", "cleo=left/0", "ana=left/0"), Ask.InTime));
-        Assert.Contains("left/0 does not run, and may still have data of ana", refusal.Status.Detail, StringComparison.Ordinal);
+        Assert.Contains("left/0 is not running, and may still have data of the removed user ana", refusal.Status.Detail, StringComparison.Ordinal);
         var added = await Users.AddUsersAsync(Add("left", "cleo=left/0", "ana=left/1"), Ask.InTime);
         Assert.Equal(["left/0", "left/1"], added.Users.Select(user => user.Instance));
     }

@@ -4,7 +4,9 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>Requirement M4: variables over the socket, every method, good and bad; invariants 5 and 10.</summary>
+/// <summary>
+/// Requirement M4, invariants 5 and 10: tests every method of the variable API with valid and invalid requests.
+/// </summary>
 public sealed class VarServiceTests(OneNode cluster) : IClassFixture<OneNode>
 {
     private TestNode Node => cluster.Node;
@@ -86,16 +88,16 @@ public sealed class VarServiceTests(OneNode cluster) : IClassFixture<OneNode>
         Assert.Empty((await Node.Vars.SetVarsAsync(Ask.Set("node/other", "used.password", "1"), Ask.InTime)).Notes);
         Assert.Equal(["used.password is used by uses-a."], (await Node.Vars.SetVarsAsync(Ask.Set("", "used.password", "\"y\"", secret: true), Ask.InTime)).Notes);
         var broken = Assert.Single((await Node.Vars.SetVarsAsync(Ask.Set("", "used.limits", "{}"), Ask.InTime)).Notes);
-        Assert.StartsWith("used.limits is used by uses-b. uses-b goes on, but could not be started again: file f could not be made: ", broken, StringComparison.Ordinal);
-        Assert.EndsWith("'pryvd var rollback used.limits' brings the former value back.", broken, StringComparison.Ordinal);
+        Assert.StartsWith("used.limits is used by uses-b. uses-b keeps running, but would fail to start again: file f could not be rendered: ", broken, StringComparison.Ordinal);
+        Assert.EndsWith("'pryvd var rollback used.limits' restores the previous value.", broken, StringComparison.Ordinal);
         var gone = Assert.Single((await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Key = "used.password" }, Ask.InTime)).Notes);
-        Assert.Contains("uses-a goes on, but could not be started again: variable used.password is not set for uses-a on node n1; 'pryvd var set --secret used.password=@FILE' sets it for all", gone, StringComparison.Ordinal);
+        Assert.Contains("uses-a keeps running, but would fail to start again: variable used.password is not set for uses-a on node n1; 'pryvd var set --secret used.password=@FILE' sets it for all", gone, StringComparison.Ordinal);
 
         foreach (var (target, change) in new[] { ("uses-a", "restart"), ("uses-a", "restart_in_turn"), ("uses-a/0", "restart") })
         {
             var refusal = await Ask.RefusedAsync(StatusCode.FailedPrecondition, async () =>
                 await new Components.ComponentsClient(Node.Channel).ChangeComponentAsync(new ChangeComponentRequest { Target = target, Change = change }, Ask.InTime));
-            Assert.StartsWith("uses-a/0 could not be started again, so nothing is restarted: variable used.password is not set", refusal.Status.Detail, StringComparison.Ordinal);
+            Assert.StartsWith("uses-a/0 would fail to start again, so nothing is restarted: variable used.password is not set", refusal.Status.Detail, StringComparison.Ordinal);
         }
 
         await Node.Vars.RollbackVarAsync(new RollbackVarRequest { Key = "used.password" }, Ask.InTime);
@@ -270,6 +272,6 @@ public sealed class VarServiceTests(OneNode cluster) : IClassFixture<OneNode>
         await Ask.RefusedAsync(StatusCode.InvalidArgument, async () => await Node.Vars.ResolveVarsAsync(new ResolveVarsRequest(), Ask.InTime));
     }
 
-    /// <summary>JSON text of so many bytes.</summary>
+    /// <summary>Returns a JSON string of the given length in bytes.</summary>
     private static string Text(int bytes) => $"\"{new string('x', bytes - 2)}\"";
 }

@@ -6,7 +6,10 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Tests.Api;
 
-/// <summary>Invariant 10: watches are bounded, and whoever is cut off is told where to go on. Each test has a cluster of its own.</summary>
+/// <summary>
+/// Invariant 10: watches are bounded, and a client that is disconnected gets the position to resume from. Each test has its own
+/// cluster.
+/// </summary>
 public sealed class WatchTests
 {
     private static readonly WatchLimits Short = new(3, TimeSpan.FromSeconds(2));
@@ -25,7 +28,7 @@ public sealed class WatchTests
 
         var all = await quickly;
         Assert.Equal(Enumerable.Range(0, count).Select(i => $"var/cluster/k{i:D4}"), all.Select(item => item.Subject));
-        await Within.UntilAsync(() => node.Log.Lines.Any(line => line.Contains("The reader took nothing", StringComparison.Ordinal)));
+        await Within.UntilAsync(() => node.Log.Lines.Any(line => line.Contains("the client read nothing", StringComparison.Ordinal)));
         var read = new List<Pryv.V1.Event>();
         var end = await Ask.RefusedAsync(StatusCode.ResourceExhausted, async () => await ReadAsync(slow, read));
         var resume = end.Trailers.GetValue(PatientWriter<Pryv.V1.Event>.ResumeTrailer)!;
@@ -184,7 +187,7 @@ public sealed class WatchTests
             }
             catch (RpcException refused) when (refused.StatusCode == StatusCode.ResourceExhausted && !deadline.IsCancellationRequested)
             {
-                // The end of the other one has not come through yet.
+                // The server has not yet noticed that the other watch was closed.
                 await Task.Yield();
             }
         }

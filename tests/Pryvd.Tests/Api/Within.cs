@@ -1,16 +1,16 @@
 namespace Pryvd.Tests.Api;
 
-/// <summary>A deadline on every wait of a test.</summary>
+/// <summary>Wait helpers that put a deadline on every wait in a test.</summary>
 internal static class Within
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    /// <summary>Waits until a condition holds that another thread makes true.</summary>
+    /// <summary>Waits until another thread makes a condition true.</summary>
     /// <param name="holds">The condition.</param>
-    /// <param name="patience">For what takes its time by design; <see cref="Patience"/> unless said.</param>
+    /// <param name="patience">Timeout for operations that are slow by design. The default is <see cref="Patience"/>.</param>
     public static Task UntilAsync(Func<bool> holds, TimeSpan? patience = null) => UntilAsync(() => Task.FromResult(holds()), patience);
 
-    /// <summary>Does something again and again until it has its effect.</summary>
+    /// <summary>Repeats an asynchronous check until it returns true.</summary>
     public static async Task UntilAsync(Func<Task<bool>> holds, TimeSpan? patience = null)
     {
         using var deadline = new CancellationTokenSource(patience ?? Patience);

@@ -4,7 +4,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Tests.Backup;
 
-/// <summary>S5: when backups are due, by the cluster's own time.</summary>
+/// <summary>S5: tests when backups are due, measured in cluster time.</summary>
 public sealed class BackupScheduleTests
 {
     private static readonly string[] Core = ["core/0"];
@@ -16,14 +16,14 @@ public sealed class BackupScheduleTests
         Assert.False(Schedule.IsDue(state, Ms("2026-05-02T02:59")));
         Assert.True(Schedule.IsDue(state, Ms("2026-05-02T03:00")));
 
-        // Off for a week: one backup, and the next one at its time.
+        // After a week of downtime, one backup is made at once and the next one on schedule.
         var made = state with { Backups = state.Backups.Add(BackupSettings.Scheduled, Ms("2026-05-09T10:00")) };
         Assert.True(Schedule.IsDue(state, Ms("2026-05-09T10:00")));
         Assert.False(Schedule.IsDue(made, Ms("2026-05-10T02:59")));
         Assert.True(Schedule.IsDue(made, Ms("2026-05-10T03:00")));
     }
 
-    /// <summary>Invariant 12: a clock that was wrong does no harm once it is right.</summary>
+    /// <summary>Invariant 12: a wrong clock has no lasting effect once it is corrected.</summary>
     [Fact]
     public void Backups_from_a_time_that_was_wrong_keep_no_later_one_from_being_made()
     {
@@ -48,11 +48,11 @@ public sealed class BackupScheduleTests
 
         var saved = state with { Backups = state.Backups.Add("core/0", Ms("2026-05-02T03:05")), TimeMs = Ms("2026-05-04T02:59") };
         Assert.Null(Schedule.Problem(saved, Core));
-        Assert.Contains("is no schedule", Schedule.Problem(State("61 3 * * *", set: "2026-05-01T12:00"), Core), StringComparison.Ordinal);
-        Assert.Contains("never comes", Schedule.Problem(State("0 3 31 2 *", set: "2026-05-01T12:00"), Core), StringComparison.Ordinal);
+        Assert.Contains("is not a valid schedule", Schedule.Problem(State("61 3 * * *", set: "2026-05-01T12:00"), Core), StringComparison.Ordinal);
+        Assert.Contains("is never due", Schedule.Problem(State("0 3 31 2 *", set: "2026-05-01T12:00"), Core), StringComparison.Ordinal);
     }
 
-    /// <summary>That a backup was due, or is in a former place, is no backup.</summary>
+    /// <summary>A backup that was only due, or that is in a previous repository, does not count.</summary>
     [Fact]
     public void The_summary_names_what_was_saved_in_the_present_place()
     {

@@ -10,7 +10,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Backup;
 
-/// <summary>S5: no place is ever made with a key that nobody has, and nobody reads passwords in its name.</summary>
+/// <summary>S5: a repository is never created with a key that gets lost, and passwords in its address are never shown.</summary>
 public sealed class BackupSetupTests : IAsyncLifetime
 {
     private readonly TemporaryFolder _folder = new();
@@ -42,11 +42,14 @@ public sealed class BackupSetupTests : IAsyncLifetime
         Assert.Contains("each night", (await CliRun.Of(_daemon, "backup", "setup", _folder.In("place"))).Out.ToString(), StringComparison.Ordinal);
         Assert.Contains(_daemon.Of<SetVarsRequest>().Last().Vars, item => item is { Key: BackupSettings.ScheduleKey, Json: "\"0 3 * * *\"" });
 
-        Assert.Contains("Nothing is saved by itself", (await CliRun.Of(_daemon, "backup", "setup", _folder.In("other"), "--schedule", "none")).Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains("There are no automatic backups", (await CliRun.Of(_daemon, "backup", "setup", _folder.In("other"), "--schedule", "none")).Out.ToString(), StringComparison.Ordinal);
         Assert.DoesNotContain(_daemon.Of<SetVarsRequest>().Last().Vars, item => item.Key == BackupSettings.ScheduleKey);
     }
 
-    /// <summary>"There are no backups" would send somebody to make a new place, beside all that is in the old one.</summary>
+    /// <summary>
+    /// The message "There are no backups" would lead an operator to create a new repository, although the old one still has all
+    /// backups.
+    /// </summary>
     [ResticFact]
     public async Task A_server_that_is_down_or_says_nothing_cannot_be_reached_and_nothing_is_changed()
     {
@@ -73,29 +76,29 @@ public sealed class BackupSetupTests : IAsyncLifetime
         Assert.Empty(_daemon.Of<SetVarsRequest>());
     }
 
-    /// <summary>Its name may be misspelt, or its disk not mounted.</summary>
+    /// <summary>The folder's name may be misspelled, or its disk may not be mounted.</summary>
     [ResticFact]
     public async Task A_folder_that_had_to_be_made_is_named()
     {
         var made = await CliRun.Of(_daemon, "backup", "setup", _folder.In("plcae"));
-        Assert.Contains($"there was no folder {_folder.In("plcae")}, so it was made", made.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains($"the folder {_folder.In("plcae")} did not exist and was created", made.Error.ToString(), StringComparison.Ordinal);
 
         Directory.CreateDirectory(_folder.In("place"));
         Assert.Equal("", (await CliRun.Of(_daemon, "backup", "setup", _folder.In("place"))).Error.ToString());
     }
 
-    /// <summary>A setting that was changed and taken back would make 'status' say that there is no backup yet.</summary>
+    /// <summary>Changing the setting and rolling it back would make 'status' report that there is no backup yet.</summary>
     [ResticFact]
     public async Task The_cluster_never_hears_of_a_folder_that_cannot_be_made()
     {
         var run = await CliRun.Of(_daemon, "backup", "setup", "/proc/no/place/");
 
         Assert.Equal(1, run.ExitCode);
-        Assert.Contains("no folder can be made in /proc:", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("no folder can be created in /proc:", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Empty(_daemon.Of<SetVarsRequest>());
     }
 
-    /// <summary>The cluster goes on with the place that it had.</summary>
+    /// <summary>The cluster keeps using its previous repository.</summary>
     [ResticFact]
     public async Task A_place_that_cannot_be_made_leaves_the_settings_as_they_were()
     {
@@ -113,7 +116,7 @@ public sealed class BackupSetupTests : IAsyncLifetime
     [ResticFact]
     public async Task The_password_in_a_place_is_sealed_and_not_shown()
     {
-        // For restic a folder; the form is that of a server.
+        // restic treats this as a folder, but it has the form of a server URL.
         var place = $"local:{_folder.Path}/at://ana:s3cr3t@host";
         Directory.CreateDirectory(_folder.In("at:"));
         var run = await CliRun.Of(_daemon, "backup", "setup", place);
@@ -124,7 +127,7 @@ public sealed class BackupSetupTests : IAsyncLifetime
         var set = Assert.Single(_daemon.Of<SetVarsRequest>()).Vars;
         Assert.All(set, item => Assert.True(item.Secret || !item.Json.Contains("s3cr3t", StringComparison.Ordinal)));
 
-        // What the cluster has now opens the place again, also without its name.
+        // The stored variables are enough to open the repository again, without passing its address.
         _daemon.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { set.Select(item => new Var { Key = item.Key, Json = item.Json, Secret = item.Secret }) } });
         var list = await CliRun.Of(_daemon, "backup", "list");
         Assert.Equal((0, "note: there are no such backups.\n"), (list.ExitCode, list.Error.ToString()));

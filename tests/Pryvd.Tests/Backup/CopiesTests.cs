@@ -12,7 +12,7 @@ using Node = Pryv.V1.Node;
 
 namespace Pryvd.Tests.Backup;
 
-/// <summary>S5: backups as restic keeps them, in a folder.</summary>
+/// <summary>S5: tests backups with a real restic repository in a local folder.</summary>
 [Trait("Length", "Slow")]
 public sealed class CopiesTests : IDisposable
 {
@@ -38,7 +38,7 @@ public sealed class CopiesTests : IDisposable
         await PrepareAsync();
         await ShellAsync("mkdir sub; echo one >sub/one; chmod 640 sub/one; ln -s /etc/passwd out; ln sub/one two; truncate -s 1M holes; touch \"$(printf 'caf\\351')\"; mkfifo pipe");
 
-        // A device file takes root.
+        // Creating a device file requires root.
         await ShellAsync("mkdir many; cd many; seq 10000 | xargs touch; [ \"$(id -u)\" != 0 ] || mknod null c 1 3");
         var copy = await SaveAsync("core/1");
 
@@ -47,7 +47,10 @@ public sealed class CopiesTests : IDisposable
         Assert.Equal(await ListingAsync(Home), await ListingAsync(Back));
     }
 
-    /// <summary>Such a write changes the time of the file only once until it is on the disk, and restic goes by the times.</summary>
+    /// <summary>
+    /// Writes to a mapped page update the file's modification time only once until the page is flushed, and restic detects
+    /// changes by that time.
+    /// </summary>
     [ResticFact]
     public async Task What_is_written_to_a_mapped_file_after_a_backup_is_in_the_next_one()
     {
@@ -125,7 +128,7 @@ public sealed class CopiesTests : IDisposable
         Assert.Empty(await new Copies(Open()).ListAsync(default));
     }
 
-    /// <summary>It is there all the same, and restic compares with it.</summary>
+    /// <summary>The failed backup still exists in the repository, and restic uses it as the parent.</summary>
     [ResticFact]
     public async Task A_backup_that_failed_when_it_was_made_hides_no_write_from_the_next_one()
     {
@@ -147,7 +150,7 @@ public sealed class CopiesTests : IDisposable
         Assert.Equal(2, (await File.ReadAllBytesAsync($"{Back}/mapped"))[0]);
     }
 
-    /// <summary>Only an instance that has lost its data is restored to a node.</summary>
+    /// <summary>A backup is restored to a node only if the instance has lost its data. Otherwise --to names a folder.</summary>
     [ResticFact]
     public async Task A_folder_that_is_called_like_a_node_is_named_as_such()
     {
@@ -173,7 +176,7 @@ public sealed class CopiesTests : IDisposable
         }
     }
 
-    /// <summary>Both may have instances of the same names.</summary>
+    /// <summary>Both clusters may have instances with the same names.</summary>
     [ResticFact]
     public async Task Of_two_clusters_with_one_place_each_deletes_and_restores_only_its_own_backups()
     {
@@ -244,7 +247,7 @@ public sealed class CopiesTests : IDisposable
         Assert.Contains("The key does not open the backups", wrong.Message, StringComparison.Ordinal);
 
         var missing = await Assert.ThrowsAsync<ResticException>(() => new Copies(Places.Open(_folder.In("nowhere"), Key("right"), 0)).ListAsync(default));
-        Assert.Contains("whether it is mounted", missing.Message, StringComparison.Ordinal);
+        Assert.Contains("check that it is mounted", missing.Message, StringComparison.Ordinal);
         Assert.False(Directory.Exists(_folder.In("nowhere")));
     }
 
@@ -259,7 +262,7 @@ public sealed class CopiesTests : IDisposable
         await RunAsync(_folder.In("flipped"), $"chmod +w {piece}; printf X | dd of={piece} seek=100000 bs=1 conv=notrunc 2>&1");
         File.Delete(Path.Combine(_folder.In("lacking"), piece));
 
-        // Restic tries for half a minute, in case that the place is only slow.
+        // restic retries for half a minute, in case the repository is only slow.
         await Task.WhenAll(new[] { "flipped", "lacking" }.Select(async place =>
         {
             await Assert.ThrowsAsync<ResticException>(() => new Fetching(Open(place: place), _ => { }).RunAsync(copy.Id, _folder.In($"{place}-back"), default));
@@ -285,7 +288,7 @@ public sealed class CopiesTests : IDisposable
         Assert.Equal([("core/2", false), ("core/1", false), ("core/1", true)], (await new Copies(Open()).ListAsync(default)).Select(copy => (copy.Subject, copy.IsIncomplete)));
     }
 
-    /// <summary>People cancel a backup that hangs on a bad disk, and such machines die.</summary>
+    /// <summary>Operators cancel a backup that hangs on a bad disk, and such machines tend to crash.</summary>
     [ResticFact]
     public async Task A_backup_that_lacks_a_file_never_looks_whole_also_when_it_is_ended_before_it_is_kept_apart()
     {
@@ -313,7 +316,7 @@ public sealed class CopiesTests : IDisposable
         Assert.Empty(await new Copies(Open()).ListAsync(default));
     }
 
-    /// <summary>The policy goes by the times of backups, so a wrong clock would let it delete the newest one.</summary>
+    /// <summary>Retention uses the timestamps of backups, so a wrong clock could make it delete the newest one.</summary>
     [ResticFact]
     public async Task A_backup_has_the_cluster_s_time_whatever_the_clock_of_its_machine_says()
     {
@@ -323,13 +326,14 @@ public sealed class CopiesTests : IDisposable
         var made = new DateTimeOffset(2035, 3, 25, 2, 30, 0, TimeSpan.Zero);
         var order = new BackupOrder { Action = BackupOrder.Save, Subject = "core/1", Tags = SavedCopy.TagsOf(Cluster, "n1", 7), Paths = [Home], Options = ["--repo", _folder.In("place")], TimeMs = made.ToUnixTimeMilliseconds() };
 
-        Assert.Equal(0, await BackupProcess.RunAsync(name => name == BackupOrder.Variable ? order.ToJson() : name == Repository.KeyVariable ? "right" : null, _said.Add, around: null, default));
+        var environment = new Dictionary<string, string> { [BackupOrder.Variable] = order.ToJson(), [Repository.KeyVariable] = "right" };
+        Assert.Equal(0, await BackupProcess.RunAsync(name => environment.GetValueOrDefault(name), _said.Add, around: null, default));
 
         await new Tidying(Open()).RunAsync(Cluster, "last=1", made.AddHours(1), default);
         Assert.InRange(Assert.Single(await new Copies(Open()).ListAsync(default)).Time, made.AddSeconds(-1), made.AddMinutes(2));
     }
 
-    /// <summary>Nodes of earlier releases gave backups the time of their machines.</summary>
+    /// <summary>Earlier releases stamped backups with the local time of the machine.</summary>
     [ResticFact]
     public async Task A_backup_with_a_time_to_come_takes_the_place_of_no_good_one_and_is_not_the_newest()
     {
@@ -348,7 +352,7 @@ public sealed class CopiesTests : IDisposable
         Assert.Equal("new\n", await File.ReadAllTextAsync($"{Back}/one"));
     }
 
-    /// <summary>By itself restic would wait for ever.</summary>
+    /// <summary>Without our timeout, restic would wait forever.</summary>
     [ResticFact]
     public async Task A_server_that_falls_silent_in_the_middle_of_a_backup_cannot_be_reached()
     {
@@ -362,7 +366,7 @@ public sealed class CopiesTests : IDisposable
         Assert.StartsWith("the server cannot be reached: no answer within 1 s", failure.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>Restic locks a place while it deletes, and then lets nobody save.</summary>
+    /// <summary>restic locks the repository exclusively while it prunes, which blocks backups.</summary>
     [ResticFact]
     public async Task A_backup_and_the_deletion_of_old_ones_wait_for_each_other()
     {
@@ -373,7 +377,7 @@ public sealed class CopiesTests : IDisposable
         Assert.Equal(4, (await new Copies(Open()).ListAsync(default)).Count);
     }
 
-    /// <summary>Such as one that ran out of memory while it deleted old backups.</summary>
+    /// <summary>For example, a process that ran out of memory while it pruned old backups.</summary>
     [ResticFact]
     public async Task The_lock_of_a_killed_process_keeps_nobody_from_saving()
     {
@@ -390,7 +394,7 @@ public sealed class CopiesTests : IDisposable
         Assert.Empty(Directory.GetFiles(_folder.In("place/locks")));
     }
 
-    /// <summary>Its number is nobody's here.</summary>
+    /// <summary>The pid in the lock does not belong to any process on this machine.</summary>
     [ResticFact(mounts: true)]
     public async Task The_lock_of_a_living_process_of_another_machine_is_respected()
     {
@@ -399,7 +403,7 @@ public sealed class CopiesTests : IDisposable
         await SaveAsync("core/1");
         using var there = await LockedAsync("exec unshare --uts --pid --fork --kill-child sh -c 'hostname elsewhere; restic --limit-download 3000 check --read-data & until ls $RESTIC_REPOSITORY/locks | grep -qE ^.{64}$; do :; done; kill -STOP $!; read word; kill -CONT $!; wait'");
         var saving = new Saving(Open(), _said.Add).WaitAsync(default);
-        for (var patience = Stopwatch.StartNew(); !_said.Any(word => word.Contains("waits until nobody else works", StringComparison.Ordinal));)
+        for (var patience = Stopwatch.StartNew(); !_said.Any(word => word.Contains("waiting for another process", StringComparison.Ordinal));)
         {
             Assert.InRange(patience.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(60));
             await Task.Yield();
@@ -451,7 +455,7 @@ public sealed class CopiesTests : IDisposable
         try
         {
             var refused = await Assert.ThrowsAsync<ResticException>(() => new Fetching(Open(), _said.Add).RunAsync(copy.Id, _folder.In("disk/back"), default));
-            Assert.Contains("There is no room for 11.4 MiB", refused.Message, StringComparison.Ordinal);
+            Assert.Contains("Not enough space for 11.4 MiB", refused.Message, StringComparison.Ordinal);
             Assert.Empty(Directory.GetFileSystemEntries(_folder.In("disk")));
         }
         finally
@@ -460,7 +464,7 @@ public sealed class CopiesTests : IDisposable
         }
     }
 
-    /// <summary>People mount a place so on a bad day, that nothing harms it.</summary>
+    /// <summary>During an incident, operators mount the repository read-only to protect it.</summary>
     [ResticFact(mounts: true)]
     public async Task A_place_that_can_only_be_read_gives_its_backups_and_takes_none()
     {
@@ -473,7 +477,7 @@ public sealed class CopiesTests : IDisposable
             await FetchAsync(copy.Id);
             Assert.Equal("one\n", await File.ReadAllTextAsync($"{Back}/one"));
             var refused = await Assert.ThrowsAsync<ResticException>(() => SaveAsync("core/1"));
-            Assert.Contains("can only be read, so nothing can be saved", refused.Message, StringComparison.Ordinal);
+            Assert.Contains("is read-only, so nothing can be saved", refused.Message, StringComparison.Ordinal);
         }
         finally
         {
@@ -481,7 +485,7 @@ public sealed class CopiesTests : IDisposable
         }
     }
 
-    /// <summary>Something that works with restic and has the place to itself.</summary>
+    /// <summary>Starts a restic script that takes an exclusive lock, and waits until the lock exists.</summary>
     private async Task<Process> LockedAsync(string script)
     {
         var start = new ProcessStartInfo("/bin/sh", ["-c", script]) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true };
@@ -513,7 +517,7 @@ public sealed class CopiesTests : IDisposable
 
     private Task<SavedCopy> SaveOfAsync(string cluster, string subject) => SaveAsync(subject, () => { }, [], cluster);
 
-    /// <param name="before">What the instance does before its files are read.</param>
+    /// <param name="before">Simulates writes of the instance just before its files are read.</param>
     private Task<SavedCopy> SaveAsync(string subject, Action before, params string[] paths) => SaveAsync(subject, before, paths, Cluster);
 
     private async Task<SavedCopy> SaveAsync(string subject, Action before, string[] paths, string cluster)
@@ -529,7 +533,10 @@ public sealed class CopiesTests : IDisposable
 
     private Task<string> FetchAsync(string copy) => new Fetching(Open(), _said.Add).RunAsync(copy, Back, default);
 
-    /// <summary>Type, mode, size, links, name and target of all that is in a folder, and the content of files.</summary>
+    /// <summary>
+    /// Lists type, mode, size, link count, name and link target of every entry in a folder, followed by a hash of the file
+    /// contents.
+    /// </summary>
     private static Task<string> ListingAsync(string folder) => RunAsync(folder, "find . -mindepth 1 \\( -type d -printf '%y %m %p\\n' -o -printf '%y %m %s %n %p %l\\n' \\) | LC_ALL=C sort | od -c; find . -type f -print0 | LC_ALL=C sort -z | xargs -0 cat | sha256sum");
 
     private Task<string> ShellAsync(string script) => RunAsync(Home, script);

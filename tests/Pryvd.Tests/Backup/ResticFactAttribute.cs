@@ -1,14 +1,28 @@
 namespace Pryvd.Tests.Backup;
 
-/// <summary>A test that needs restic: skipped with the reason where it is missing, unless PRYVD_REQUIRE_ALL=1.</summary>
+/// <summary>
+/// Marks a test that needs restic. The test is skipped, with a reason, if restic is missing, unless PRYVD_REQUIRE_ALL=1.
+/// </summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class ResticFactAttribute : FactAttribute
 {
-    /// <param name="mounts">Whether it also mounts a small disk, which takes root.</param>
-    public ResticFactAttribute(bool mounts = false) => Skip = Environment.GetEnvironmentVariable("PRYVD_REQUIRE_ALL") == "1" ? null
-        : !Exists() ? "restic is missing; run tests/install-clients.sh"
-        : mounts && Environment.UserName != "root" ? "mounting a small tmpfs takes root on Linux"
-        : null;
+    /// <param name="mounts">Whether the test also mounts a file system, which requires root.</param>
+    public ResticFactAttribute(bool mounts = false)
+    {
+        if (Environment.GetEnvironmentVariable("PRYVD_REQUIRE_ALL") == "1")
+        {
+            return;
+        }
+
+        if (!Exists())
+        {
+            Skip = "restic is missing; run tests/install-clients.sh";
+        }
+        else if (mounts && Environment.UserName != "root")
+        {
+            Skip = "mounting a small tmpfs requires root on Linux";
+        }
+    }
 
     private static bool Exists() => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Any(folder => File.Exists(Path.Combine(folder, "restic")));
 }

@@ -2,10 +2,10 @@ using Pryvd.Backup;
 
 namespace Pryvd.Tests.Backup;
 
-/// <summary>S5: what restic prints has changed with its versions.</summary>
+/// <summary>S5: the output of restic is parsed correctly although it differs between versions.</summary>
 public sealed class ResticWordsTests
 {
-    /// <summary>A file that was deleted while a folder was read is no fault of the backup.</summary>
+    /// <summary>A file that is deleted while its folder is being read does not make the backup fail.</summary>
     [Theory]
     [InlineData("""{"message_type":"error","error":{"Op":"lstat","Path":"/data/a","Err":2},"during":"archival","item":"/data/a"}""")]
     [InlineData("""{"message_type":"error","error":{},"during":"archival","item":"/no/such/folder"}""")]
@@ -24,7 +24,7 @@ public sealed class ResticWordsTests
     [InlineData("Fatal: unable to open config file", "Fatal: unable to open config file")]
     public void Everything_else_is_kept_for_people(string line, string said) => Assert.Contains(said, ResticWords.Said(line)!, StringComparison.Ordinal);
 
-    /// <summary>Only where the place itself says that it has none, somebody may make one there.</summary>
+    /// <summary>A new repository may be created only if the storage itself confirms that none exists.</summary>
     [Theory]
     [InlineData("Fatal: unable to open config file: stat /mnt/config: no such file or directory\nIs there a repository at the following location?\n/mnt", true)]
     [InlineData("Fatal: unable to open config file: <config/> does not exist\nIs there a repository at the following location?\nrest:http://h/x/", true)]

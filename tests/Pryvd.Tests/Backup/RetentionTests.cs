@@ -5,7 +5,7 @@ using Pryvd.Operations;
 
 namespace Pryvd.Tests.Backup;
 
-/// <summary>S9: people hear until when there are backups with the data of somebody who was deleted.</summary>
+/// <summary>S9: operators are told until when backups contain the data of a deleted user.</summary>
 public sealed class RetentionTests
 {
     private static readonly DateTimeOffset Now = new(2026, 12, 22, 12, 0, 0, TimeSpan.Zero);

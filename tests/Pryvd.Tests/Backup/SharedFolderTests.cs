@@ -5,7 +5,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Backup;
 
-/// <summary>S5: a folder of one machine is not taken for one that all nodes share.</summary>
+/// <summary>S5: a folder that is local to one machine is not mistaken for one that all nodes share.</summary>
 public sealed class SharedFolderTests
 {
     [ResticFact]
@@ -18,7 +18,7 @@ public sealed class SharedFolderTests
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("Their key is", run.Out.ToString(), StringComparison.Ordinal);
-        Assert.Contains("n3 could not be asked", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("n3 could not be checked", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Contains("error: n2 does not have the backups in", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Equal(SharedFolder.MarkOf(folder.In("backups")), Assert.Single(daemon.Of<FindPlaceRequest>()).Mark);
     }

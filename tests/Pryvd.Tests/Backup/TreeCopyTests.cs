@@ -10,7 +10,10 @@ using Pryvd.Tests.Outside;
 
 namespace Pryvd.Tests.Backup;
 
-/// <summary>S5: a folder that a program changes at random is copied while the program runs, and once more while it stands still. The copy is then equal to it.</summary>
+/// <summary>
+/// S5: a folder that a program changes at random is copied while the program runs, and again while it is frozen. The copy must
+/// then equal the folder.
+/// </summary>
 public sealed class TreeCopyTests : IDisposable
 {
     private const string Program = "tests/Pryvd.Tests/Operations/Move/changing_tree.py";
@@ -68,7 +71,9 @@ public sealed class TreeCopyTests : IDisposable
         }
     }
 
-    /// <summary>A moment may be over before its copy is complete; the next one goes on.</summary>
+    /// <summary>
+    /// Cancels a pass early, because a snapshot may be cancelled before its copy is complete. The next pass continues the copy.
+    /// </summary>
     private static void Interrupted(TreeCopy tree, Random random)
     {
         using var soon = new CancellationTokenSource(TimeSpan.FromMilliseconds(random.Next(1, 60)));
@@ -78,7 +83,7 @@ public sealed class TreeCopyTests : IDisposable
         }
         catch (OperationCanceledException)
         {
-            // As it may be here.
+            // The cancellation is expected.
         }
     }
 

@@ -2,14 +2,14 @@ using System.Runtime.InteropServices;
 
 namespace Pryvd.Tests.Budgets;
 
-/// <summary>What a piece of work took of this thread: other work on the machine does not count.</summary>
-/// <param name="Time">Of a processor.</param>
-/// <param name="Bytes">That were asked for, whether or not they were given back.</param>
+/// <summary>The resources that an action used on the current thread. Other load on the machine does not count.</summary>
+/// <param name="Time">CPU time.</param>
+/// <param name="Bytes">Bytes allocated, whether or not they were freed again.</param>
 internal readonly record struct Cost(TimeSpan Time, long Bytes)
 {
     private const int OfThread = 3;
 
-    /// <param name="work">Must stay on its thread.</param>
+    /// <param name="work">The action to measure. It must not leave the calling thread.</param>
     public static Cost Of(Action work)
     {
         var (time, bytes) = (Now(), GC.GetAllocatedBytesForCurrentThread());

@@ -17,19 +17,19 @@ using Xunit.Sdk;
 
 namespace Pryvd.Tests.Budgets;
 
-/// <summary>Invariant 10: whatever a file holds, reading it takes time and memory in proportion to its size.</summary>
+/// <summary>Invariant 10: parsing a file takes time and memory proportional to its size, whatever it contains.</summary>
 [Trait("Category", "Fuzz")]
 public sealed class ReaderTests
 {
-    /// <summary>Of a processor, for each MiB of text.</summary>
+    /// <summary>Maximum CPU time per MiB of text.</summary>
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(12);
 
     private const int BytesForOne = 1_500;
 
-    /// <summary>What a small file may take.</summary>
+    /// <summary>Fixed allowance, so that small files pass.</summary>
     private static readonly Cost Least = new(TimeSpan.FromMilliseconds(300), 24 << 20);
 
-    /// <summary>What means something to one of the readers. Repeated, it costs them most.</summary>
+    /// <summary>Fragments that have a meaning to at least one parser. Repeating them is the most expensive input.</summary>
     private static readonly string[] Pieces =
     [
         "a", "1", " ", "\n", "\t", "\"", "'", "\\", "\\\n", "$", "$$", "${", "${A:-", "${A}", "$A", "{", "}", "[", "]", "(", "- ", ": ", "a: ", "a: b\n", "a=b\n", "a=\"", "=", ",", "a,", ";", "#", "# a\n", "@", "%", "/", ".",
@@ -38,7 +38,10 @@ public sealed class ReaderTests
 
     private static readonly ComposeSurroundings Around = new(name => name == "A" ? new string('a', 1_000) : null, _ => null, _ => null);
 
-    /// <summary>What reads; the most characters that it is given; and files in which the pieces stand, at @ as they are and at % in quotes. What follows a § is repeated with numbers.</summary>
+    /// <summary>
+    /// For each parser: the maximum input length, file templates, and the parse function. In a template, @ is replaced by the
+    /// repeated fragment and % by the same in quotes. The text after § is repeated with a counter.
+    /// </summary>
     private static readonly Dictionary<string, (int Most, string[] Forms, Action<string> Read)> Known = new()
     {
         ["settings"] = (ConfigFile.MaxLength, ["@", "name: %", "tags:\n§  a{n}: b\n", "peers:\n§  - a{n}\n"], text => ConfigFile.Read("a", text)),
@@ -106,7 +109,7 @@ public sealed class ReaderTests
         }
         catch (CliException)
         {
-            // Refused, as it may be.
+            // Rejecting the input is allowed.
         }
     }
 }

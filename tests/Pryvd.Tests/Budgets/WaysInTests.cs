@@ -35,7 +35,10 @@ using Pryvd.Web;
 
 namespace Pryvd.Tests.Budgets;
 
-/// <summary>Every place that takes bytes from outside, in the order of the table in docs/figures.md. Nothing else runs meanwhile, so that the figures are theirs.</summary>
+/// <summary>
+/// Tests the size limit of every external input, in the order of the table in docs/figures.md. No other tests run in parallel, so
+/// that the measurements are accurate.
+/// </summary>
 [CollectionDefinition(nameof(WaysInTests), DisableParallelization = true)]
 [Collection(nameof(WaysInTests))]
 public sealed partial class WaysInTests : IAsyncLifetime
@@ -49,9 +52,9 @@ public sealed partial class WaysInTests : IAsyncLifetime
     private readonly TemporaryFolder _folder = new();
     private TestNode _node = null!;
 
-    /// <param name="Place">Where the bytes come in.</param>
-    /// <param name="Limit">How much is taken, in words.</param>
-    /// <param name="Refuse">Brings ten times as much, and fails unless that is refused.</param>
+    /// <param name="Place">Name of the input.</param>
+    /// <param name="Limit">The size limit, as text.</param>
+    /// <param name="Refuse">Sends ten times the limit, and fails unless that is rejected.</param>
     private sealed record Way(string Place, string Limit, Func<Task> Refuse);
 
     public async Task InitializeAsync() => _node = await TestNode.InitAsync(withPort: true);
@@ -62,7 +65,7 @@ public sealed partial class WaysInTests : IAsyncLifetime
         _folder.Dispose();
     }
 
-    /// <summary>PRYVD_WRITE_WAYS=1 makes the table anew.</summary>
+    /// <summary>Set PRYVD_WRITE_WAYS=1 to regenerate the table.</summary>
     [Fact]
     public async Task Ten_times_the_limit_is_refused_soon_and_in_little_memory_everywhere()
     {
@@ -70,7 +73,7 @@ public sealed partial class WaysInTests : IAsyncLifetime
         var rows = new StringBuilder("| what comes in | at most | time | memory |\n|---|---|---|---|\n");
         foreach (var way in Ways())
         {
-            // The first time, code is compiled.
+            // Warm up, because the first call includes JIT compilation.
             await way.Refuse();
             var (began, before) = (Stopwatch.GetTimestamp(), GC.GetTotalAllocatedBytes(precise: true));
             await way.Refuse();
@@ -116,7 +119,9 @@ public sealed partial class WaysInTests : IAsyncLifetime
     private static async Task CommandAsync(params string[] arguments)
     {
         var run = await CliRun.Of(null, arguments);
-        Assert.True(run.ExitCode != ExitCode.Done && $"{run.Error}".Contains("more than", StringComparison.Ordinal), $"{run.ExitCode}: {run.Error}");
+        var error = $"{run.Error}";
+        var namesLimit = error.Contains("larger than the limit", StringComparison.Ordinal) || error.Contains("more than", StringComparison.Ordinal);
+        Assert.True(run.ExitCode != ExitCode.Done && namesLimit, $"{run.ExitCode}: {run.Error}");
     }
 
     private async Task SocketAsync()
@@ -133,7 +138,7 @@ public sealed partial class WaysInTests : IAsyncLifetime
         Assert.NotEqual("0", await GrpcAsync(client, $"https://{_node.Host.Address}/pryv.internal.v1.Admission/Admit", PeerProtocol.MaxMessageBytes));
     }
 
-    /// <returns>The status of the call; it may come before all is sent.</returns>
+    /// <returns>The gRPC status of the call, which may arrive before the whole request is sent.</returns>
     private static async Task<string> GrpcAsync(HttpClient client, string address, int limit)
     {
         var length = BitConverter.GetBytes(IPAddress.HostToNetworkOrder(Times * limit));
@@ -160,7 +165,7 @@ public sealed partial class WaysInTests : IAsyncLifetime
         }
         catch (IOException)
         {
-            // It does not read to the end.
+            // The server may close the connection before it has read the whole request.
         }
 
         var answer = new byte[64];
@@ -173,7 +178,7 @@ public sealed partial class WaysInTests : IAsyncLifetime
         var archive = _folder.In("archive");
         if (!File.Exists(archive))
         {
-            // More than five times the limit cannot be packed.
+            // gzip cannot compress well enough for more than five times the limit.
             using var packed = new GZipStream(File.Create(archive), CompressionLevel.SmallestSize);
             using var tar = new TarWriter(packed);
             tar.WriteEntry(new PaxTarEntry(TarEntryType.RegularFile, "a") { DataStream = new Zeros("", Times / 2 * UnpackLimits.Default.FreeBytes) });
@@ -208,7 +213,7 @@ public sealed partial class WaysInTests : IAsyncLifetime
         return path;
     }
 
-    /// <summary>It takes no place on the disk.</summary>
+    /// <summary>Creates a sparse file, which takes no disk space.</summary>
     private string Empty(string name, int limit)
     {
         using var file = File.Create(_folder.In(name));
@@ -234,7 +239,7 @@ public sealed partial class WaysInTests : IAsyncLifetime
     [GeneratedRegex(@"\| [\d,]+ ms \| [\d,.]+ MiB \|$", RegexOptions.Multiline)]
     private static partial Regex Figures();
 
-    /// <summary>Some text, and after that zeros, without memory for them.</summary>
+    /// <summary>A stream of some text followed by zeros, which are not held in memory.</summary>
     private sealed class Zeros(string head, long length) : Stream
     {
         private long _at;

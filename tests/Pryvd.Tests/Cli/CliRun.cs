@@ -3,7 +3,7 @@ using Pryvd.Cli;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>Runs commands in this process.</summary>
+/// <summary>Runs CLI commands in the test process.</summary>
 internal sealed class CliRun(FakeDaemon? daemon)
 {
     public Screen Out { get; } = new();
@@ -16,7 +16,7 @@ internal sealed class CliRun(FakeDaemon? daemon)
 
     public bool OutIsTerminal { get; set; }
 
-    /// <summary>Takes what leaves as bytes.</summary>
+    /// <summary>Receives output that is written as raw bytes.</summary>
     public MemoryStream? Pipe { get; set; }
 
     public int Width { get; set; } = 120;
@@ -27,7 +27,7 @@ internal sealed class CliRun(FakeDaemon? daemon)
 
     public FakeSnapshots Snapshots { get; } = new();
 
-    /// <summary>Whether it runs as on a machine that can have no daemon.</summary>
+    /// <summary>Whether to run as the client-only build, on a machine that cannot run a daemon.</summary>
     public bool IsClient { get; init; }
 
     public RunProbe Probe { get; } = new();

@@ -3,7 +3,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>The script of bash, run by a real one.</summary>
+/// <summary>Runs the bash completion script in a real bash.</summary>
 public sealed class CompletionTests
 {
     [Theory]
@@ -25,7 +25,7 @@ public sealed class CompletionTests
         Assert.DoesNotContain(notOffered, words);
     }
 
-    /// <summary>Here the program only says what it was asked for.</summary>
+    /// <summary>pryvd is replaced by a shell function that prints its arguments.</summary>
     [Theory]
     [InlineData("pryvd component restart c", "targets c")]
     [InlineData("pryvd component move core/0 --to ", "nodes ")]

@@ -8,7 +8,7 @@ using ComponentVersion = Pryv.V1.ComponentVersion;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>R1, R5: what apply and rollback take, ask and say.</summary>
+/// <summary>R1, R5: tests the input, prompts and output of apply and rollback.</summary>
 public sealed class ComponentApplyTests : IDisposable
 {
     internal const string Yaml = "component: web\ncommand: [/bin/web]\n";
@@ -46,7 +46,7 @@ public sealed class ComponentApplyTests : IDisposable
         Assert.Equal(ExitCode.WrongUsage, (await CliRun.Of(daemon, "component", "rollback", "web")).ExitCode);
         run = await CliRun.Of(daemon, "component", "rollback", "web", "--yes");
         Assert.Equal(ExitCode.Done, run.ExitCode);
-        Assert.Contains("'pryvd component export web' writes what runs now", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("'pryvd component export web' prints the file of the running version", run.Error.ToString(), StringComparison.Ordinal);
         var asked = Assert.Single(daemon.Of<ApplyComponentsRequest>());
         Assert.Equal(("web", 1L, 2L), (asked.Former.Component, asked.Former.Version, asked.SeenVersions.Single()));
     }
@@ -87,7 +87,7 @@ public sealed class ComponentApplyTests : IDisposable
         Assert.Contains("command: [run]", daemon.Of<ApplyComponentsRequest>()[0].Files[0].Yaml, StringComparison.Ordinal);
     }
 
-    /// <summary>The running version and those that a rollback brings back have their passwords all the time.</summary>
+    /// <summary>The running version and every version that a rollback can restore must keep their passwords.</summary>
     [Fact]
     public async Task Another_password_gets_another_variable_and_the_former_one_goes_with_the_last_version_that_names_it()
     {

@@ -8,7 +8,9 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>R11: 'component import' needs no daemon, prints component files, and tells on stderr what has to be decided.</summary>
+/// <summary>
+/// R11: 'component import' needs no daemon, prints component files, and lists on stderr what the user has to decide.
+/// </summary>
 public sealed class ComponentImportTests : IDisposable
 {
     private const string Compose = "services:\n  web: { image: web:1, depends_on: [db], environment: { DB_HOST: db } }\n  db: { image: 'db:${VERSION}', attach: false }\n";
@@ -44,7 +46,7 @@ public sealed class ComponentImportTests : IDisposable
         Assert.Equal(ExitCode.Done, run.ExitCode);
         Assert.StartsWith("component: db\nimage: db:2\n", run.Out.ToString(), StringComparison.Ordinal);
         Assert.Contains("\n---\ncomponent: web\n", run.Out.ToString(), StringComparison.Ordinal);
-        Assert.Contains($"{Path_}:3: attach: has no meaning here; nothing to do\n", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains($"{Path_}:3: attach: has no effect in pryvd; nothing to do\n", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -59,7 +61,7 @@ public sealed class ComponentImportTests : IDisposable
         Assert.Matches("text: { file: .*/web.conf\"? }\n        mount: /etc/web.conf\n", run.Out.ToString());
     }
 
-    /// <summary>A rollback of the component needs the former one.</summary>
+    /// <summary>A rollback of the component needs the previous password.</summary>
     [Fact]
     public async Task Another_password_does_not_take_the_variable_of_a_version_that_is_kept()
     {
@@ -169,7 +171,7 @@ public sealed class ComponentImportTests : IDisposable
         await File.WriteAllTextAsync(Path_, "services:\n\tweb:\n");
         var run = await CliRun.Of(null, "component", "import", Path_);
         Assert.Equal((ExitCode.Failed, ""), (run.ExitCode, run.Out.ToString()));
-        Assert.StartsWith($"error: {Path_}:2:1: this is not YAML: a tab stands here", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith($"error: {Path_}:2:1: this is not YAML: found a tab", run.Error.ToString(), StringComparison.Ordinal);
 
         Assert.Equal(ExitCode.Failed, (await CliRun.Of(null, "component", "import", _folder.In("gone.yaml"))).ExitCode);
         Assert.Equal(ExitCode.WrongUsage, (await CliRun.Of(null, "component", "import")).ExitCode);

@@ -2,7 +2,9 @@ using Pryv.V1;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>V1: at a glance, how components do, since when, how often they were restarted, and why.</summary>
+/// <summary>
+/// V1: the list shows the state of each component, since when it has held, and how often and why instances restarted.
+/// </summary>
 public sealed class ComponentListTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.UtcNow;
@@ -24,10 +26,10 @@ public sealed class ComponentListTests
     public async Task Restarts_of_the_last_day_are_counted_with_the_last_one()
     {
         var web = Web("healthy", "healthy");
-        web.Instances[1].Restarts = new Restarts { Count = 3, LastMs = (Now - TimeSpan.FromMinutes(5)).ToUnixTimeMilliseconds(), Last = "it ended by itself with exit code 137" };
+        web.Instances[1].Restarts = new Restarts { Count = 3, LastMs = (Now - TimeSpan.FromMinutes(5)).ToUnixTimeMilliseconds(), Last = "it exited with code 137" };
 
         Assert.EndsWith($" n0,n1 {Now - TimeSpan.FromHours(1):yyyy-MM-dd HH:mm:ss} 3, last 5 min ago", await Line(web, "list"), StringComparison.Ordinal);
-        Assert.Contains($" 3 0 {Now - TimeSpan.FromMinutes(5):yyyy-MM-dd HH:mm:ss}: it ended by itself with exit code 137", await Line(web, "show", "web/1"), StringComparison.Ordinal);
+        Assert.Contains($" 3 0 {Now - TimeSpan.FromMinutes(5):yyyy-MM-dd HH:mm:ss}: it exited with code 137", await Line(web, "show", "web/1"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -39,7 +41,7 @@ public sealed class ComponentListTests
         Assert.Contains(" n0,n1 (primary) ", await Line(web, "list"), StringComparison.Ordinal);
     }
 
-    /// <summary>The row below the headings, with single blanks.</summary>
+    /// <summary>Runs the command and returns the first row below the headings, with runs of spaces collapsed.</summary>
     private static async Task<string> Line(Component component, params string[] words)
     {
         await using var daemon = await FakeDaemon.Started();

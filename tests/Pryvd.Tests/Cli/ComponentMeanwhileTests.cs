@@ -4,7 +4,10 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>R5: commands that wait for a component end, and never say that all is well, when somebody else stops, deletes or changes it.</summary>
+/// <summary>
+/// R5: a command that waits for a component exits, and does not report success, when another client stops, deletes or changes the
+/// component.
+/// </summary>
 public sealed class ComponentMeanwhileTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -34,10 +37,10 @@ public sealed class ComponentMeanwhileTests : IDisposable
         stopped.Instances.ToList().ForEach(instance => instance.Wanted = false);
         var run = await Run("restart web --yes", Web("healthy"), stopped);
         Assert.Equal(ExitCode.Conflict, run.ExitCode);
-        Assert.Contains("Somebody has stopped web meanwhile.", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("web was stopped in the meantime.", run.Error.ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>That one gets the new version, and so a restart, when its node is back.</summary>
+    /// <summary>The instance on that node gets the new version, and therefore restarts, when its node returns.</summary>
     [Fact]
     public async Task A_restart_does_not_wait_for_an_update_on_a_node_that_is_away()
     {
@@ -53,7 +56,7 @@ public sealed class ComponentMeanwhileTests : IDisposable
         var stopped = Web("stopped");
         stopped.Stopped = true;
 
-        // The clock of the cluster was set back since the last run.
+        // The cluster's clock was set back after the last run.
         stopped.Instances.ToList().ForEach(instance => instance.Runs.Insert(0, new PastRun { StartMs = 3, EndMs = 4, Failure = "it was stopped before it had ended" }));
         var run = await Run("trigger web", Web("scheduled"), stopped);
         Assert.Equal(ExitCode.Failed, run.ExitCode);
@@ -68,7 +71,7 @@ public sealed class ComponentMeanwhileTests : IDisposable
         stopped.Instances.ToList().ForEach(instance => instance.Wanted = false);
         var run = await Run("trigger web", Web("scheduled"), stopped);
         Assert.Equal(ExitCode.Conflict, run.ExitCode);
-        Assert.Contains("Somebody has stopped web meanwhile.", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("web was stopped in the meantime.", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -92,11 +95,11 @@ public sealed class ComponentMeanwhileTests : IDisposable
         {
             var run = await Run("trigger web", Web("scheduled"), after);
             Assert.Equal(ExitCode.Conflict, run.ExitCode);
-            Assert.Contains($"{lost} has no schedule any more", run.Error.ToString(), StringComparison.Ordinal);
+            Assert.Contains($"{lost} no longer has a schedule", run.Error.ToString(), StringComparison.Ordinal);
         }
     }
 
-    /// <summary>Runs a command while the component becomes another one.</summary>
+    /// <summary>Runs a command while the component changes from one state to another.</summary>
     private async Task<CliRun> Run(string line, Component before, Component after, string patience = "5s", TimeProvider? clock = null)
     {
         await File.WriteAllTextAsync(_folder.In("web.yaml"), "component: web\ncommand: [/bin/web]\n");

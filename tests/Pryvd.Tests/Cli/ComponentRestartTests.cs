@@ -4,7 +4,7 @@ using Pryvd.Cli;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>R5: how components are restarted and stopped from the command line.</summary>
+/// <summary>R5: tests restarting and stopping components from the command line.</summary>
 public sealed class ComponentRestartTests : IAsyncLifetime
 {
     private const string Broken = "broken";
@@ -68,7 +68,7 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         Assert.EndsWith(
             """
             error: The restart of core is halted, because core/1 is crash_loop on n1 (broken).
-            hint: 'pryvd component explain core/1' says why; the others restart when it is healthy, and 'pryvd component pause core' holds them
+            hint: 'pryvd component explain core/1' says why; the others restart when it is healthy, and 'pryvd component pause core' pauses the restart
 
             """,
             run.Error.ToString(),
@@ -89,12 +89,12 @@ public sealed class ComponentRestartTests : IAsyncLifetime
     public async Task What_does_not_run_is_left_out_and_named()
     {
         await Running("healthy", "unknown", "healthy", "healthy");
-        _instances["core/1"].Detail = "node n1 is dead; it said healthy last";
+        _instances["core/1"].Detail = "node n1 is dead; it last reported healthy";
         _instances["core/2"].Wanted = false;
         var run = await CliRun.Of(_daemon, "component", "restart", "core");
 
         Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
-        Assert.EndsWith("note: core/1 is left out: node n1 is dead; it said healthy last.\nnote: core/2 is left out: it is stopped.\n", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.EndsWith("note: core/1 is left out: node n1 is dead; it last reported healthy.\nnote: core/2 is left out: it is stopped.\n", run.Error.ToString(), StringComparison.Ordinal);
         Assert.EndsWith("2 of 4 instances of core restarted and healthy.\n", run.Out.ToString(), StringComparison.Ordinal);
     }
 
@@ -102,11 +102,11 @@ public sealed class ComponentRestartTests : IAsyncLifetime
     public async Task The_last_instance_that_runs_restarts_alone_and_the_one_on_a_dead_node_is_named()
     {
         await Running("healthy", "unknown");
-        _instances["core/1"].Detail = "node n1 is dead; it said healthy last";
+        _instances["core/1"].Detail = "node n1 is dead; it last reported healthy";
         var run = await CliRun.Of(_daemon, "component", "restart", "core");
         Assert.Equal(ExitCode.Done, run.ExitCode);
         Assert.Equal(
-            "note: The only running instance of core restarts. Nothing of it serves meanwhile.\nnote: core/1 is left out: node n1 is dead; it said healthy last.\n", run.Error.ToString());
+            "note: The only running instance of core restarts. The component is unavailable meanwhile.\nnote: core/1 is left out: node n1 is dead; it last reported healthy.\n", run.Error.ToString());
     }
 
     [Fact]
@@ -120,7 +120,7 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         await run.Out.Shows("core/1  n1  pending");
         await stop.CancelAsync();
         Assert.Equal(ExitCode.Interrupted, await running);
-        Assert.Contains("note: the cluster goes on with it; 'pryvd component pause core' holds it.", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("note: the change continues in the cluster; 'pryvd component pause core' pauses it.", run.Error.ToString(), StringComparison.Ordinal);
 
         _isPaused = true;
         var paused = await CliRun.Of(_daemon, "component", "restart", "core");
@@ -129,17 +129,17 @@ public sealed class ComponentRestartTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("restart core --all-at-once", 2, "All 2 running instances of core restart at the same time. Nothing of it serves meanwhile.")]
-    [InlineData("restart core", 1, "The only running instance of core restarts. Nothing of it serves meanwhile.")]
-    [InlineData("stop core", 1, "The only instance of core stops. Nothing of it serves until 'pryvd component start core'.")]
-    [InlineData("stop core", 2, "All 2 instances of core stop. Nothing of it serves until 'pryvd component start core'.")]
+    [InlineData("restart core --all-at-once", 2, "All 2 running instances of core restart at the same time. The component is unavailable meanwhile.")]
+    [InlineData("restart core", 1, "The only running instance of core restarts. The component is unavailable meanwhile.")]
+    [InlineData("stop core", 1, "The only instance of core stops. The component is unavailable until 'pryvd component start core'.")]
+    [InlineData("stop core", 2, "All 2 instances of core stop. The component is unavailable until 'pryvd component start core'.")]
     public async Task What_becomes_of_a_whole_component_is_said_first_and_asked_at_a_terminal_alone(string line, int instances, string said)
     {
         await Running([.. Enumerable.Repeat("healthy", instances)]);
         string[] words = ["component", .. line.Split(' ')];
         var no = new CliRun(_daemon) { CanAsk = true, OutIsTerminal = true }.Typing("n\n");
         Assert.Equal(ExitCode.Failed, await no.Go(words));
-        Assert.StartsWith($"{said}\nGo on? [y/N] ", no.Error.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith($"{said}\nContinue? [y/N] ", no.Error.ToString(), StringComparison.Ordinal);
         Assert.Empty(_daemon.Of<ChangeComponentRequest>());
 
         var script = await CliRun.Of(_daemon, words);
@@ -165,13 +165,13 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         await Running("healthy", "unknown");
         Assert.StartsWith("core/0 is being restarted; ", (await CliRun.Of(_daemon, "component", "restart", "core/0")).Out.ToString(), StringComparison.Ordinal);
         _instances["core/0"].Outdated = false;
-        Assert.StartsWith("core/1 is out of reach; it restarts when its node is back", (await CliRun.Of(_daemon, "component", "restart", "core/1")).Out.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith("core/1 is unreachable; it restarts when its node is back", (await CliRun.Of(_daemon, "component", "restart", "core/1")).Out.ToString(), StringComparison.Ordinal);
         Assert.Equal(["core/0", "core/1"], Restarted);
     }
 
     private IEnumerable<string> Restarted => _daemon.Of<ChangeComponentRequest>().Select(request => request.Target);
 
-    /// <summary>A daemon with a component whose instances obey a restart step by step.</summary>
+    /// <summary>Starts a fake daemon with a component whose instances go through a restart step by step.</summary>
     private async Task Running(params string[] states)
     {
         _daemon = await FakeDaemon.Started();
@@ -205,7 +205,7 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         });
     }
 
-    /// <summary>The component as it is, which then does its next step.</summary>
+    /// <summary>Returns the current state of the component, and then advances it by one step.</summary>
     private Component Look()
     {
         lock (_gate)
@@ -224,13 +224,14 @@ public sealed class ComponentRestartTests : IAsyncLifetime
         }
     }
 
-    /// <summary>As the cluster tells it.</summary>
+    /// <summary>Returns the update status as the cluster would report it.</summary>
     private ComponentUpdate? Update()
     {
         var (all, broken) = (_instances.Values.Count(instance => instance is { Wanted: true, State: not "unknown" }), _instances.Values.FirstOrDefault(instance => instance.State == "crash_loop"));
+        var unpausedState = broken is null ? "restarting" : "halted";
         return _toRestart.Count == 0 ? null : new ComponentUpdate
         {
-            State = _isPaused ? "paused" : broken is null ? "restarting" : "halted",
+            State = _isPaused ? "paused" : unpausedState,
             Detail = broken is null ? $"{all - _toRestart.Count} of {all} instances have restarted" : $"{broken.Id} is crash_loop: {Broken}",
         };
     }

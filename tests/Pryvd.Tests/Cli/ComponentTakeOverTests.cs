@@ -10,11 +10,11 @@ public sealed class ComponentTakeOverTests
     [ProgramFact("sh", asRoot: true)]
     public async Task What_is_no_project_is_named_with_the_command_for_it()
     {
-        await Refuses("[Unit]\nDescription=An app\n[Service]\nExecStart=/bin/app\n", "is a unit of systemd, and only projects of compose are taken over");
-        await Refuses("0 3 * * * /bin/app\n", "is a crontab, and only projects of compose are taken over");
+        await Refuses("[Unit]\nDescription=An app\n[Service]\nExecStart=/bin/app\n", "is a systemd unit, and only compose projects can be taken over");
+        await Refuses("0 3 * * * /bin/app\n", "is a crontab, and only compose projects can be taken over");
     }
 
-    /// <summary>sudo drops what somebody exported before 'docker compose up'.</summary>
+    /// <summary>sudo drops the variables that the user exported before 'docker compose up'.</summary>
     [ProgramFact("sh", asRoot: true)]
     public async Task A_variable_whose_value_no_container_tells_is_named_before_anything_stops()
     {

@@ -6,7 +6,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>R1, R5: what the verbs of components ask, wait for and say.</summary>
+/// <summary>R1, R5: tests the requests, waits and output of the component verbs.</summary>
 public sealed class ComponentVerbTests : IDisposable
 {
     private const string Yaml = "component: web\ncommand: [/bin/web]\n";
@@ -92,13 +92,13 @@ public sealed class ComponentVerbTests : IDisposable
         daemon.On<ScaleComponentRequest>(_ => new ApplyComponentsReply { Components = { new ComponentDiff { Name = "core", Change = "changed" } }, Versions = { 4 } });
         var run = await CliRun.Of(daemon, "component", "scale", "core=3", "--detach");
 
-        Assert.Equal((ExitCode.Done, "core has 3 instances now; 'pryvd component show core' shows how far it is.\n"), (run.ExitCode, run.Out.ToString()));
+        Assert.Equal((ExitCode.Done, "core has 3 instances now; 'pryvd component show core' shows the progress.\n"), (run.ExitCode, run.Out.ToString()));
         Assert.Equal("""{ "requestId": "id-1", "name": "core", "count": 3 }""", JsonFormatter.Default.Format(daemon.Requests.Last()));
     }
 
     [Theory]
-    [InlineData("core=2", "core/1 gets nothing of the data of core/0: it begins with an empty folder, and db of its own")]
-    [InlineData("core=3", "core/1 to core/2 get nothing of the data of core/0: each begins with an empty folder, and db of its own")]
+    [InlineData("core=2", "core/1 gets none of the data of core/0: it begins with an empty folder, and db of its own")]
+    [InlineData("core=3", "core/1 to core/2 get none of the data of core/0: each begins with an empty folder, and db of its own")]
     [InlineData("core=1", "")]
     [InlineData("core=1001", "")]
     public async Task Scale_says_what_new_instances_will_have(string target, string said)
@@ -126,7 +126,7 @@ public sealed class ComponentVerbTests : IDisposable
         await using var daemon = await FakeDaemon.Started();
         var run = await CliRun.Of(daemon, "component", "forget-data", "core/1");
         Assert.Equal(ExitCode.WrongUsage, run.ExitCode);
-        Assert.Contains("All that it kept is given up", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("All its previous data is abandoned", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Empty(daemon.Requests);
 
         daemon.On<ListComponentsRequest>(_ => new ListComponentsReply
@@ -137,11 +137,11 @@ public sealed class ComponentVerbTests : IDisposable
         Assert.Contains("core/1 on node n2 is without its data: do this or that", run.Error.ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>A standby begins anew with the empty folder, so it is gone soon after.</summary>
+    /// <summary>The standby then starts over from the empty folder, so its data is soon lost too.</summary>
     [Theory]
-    [InlineData(2_000, 0, "'pryvd component failover core/1' lets it go on with its standby on node n3")]
-    [InlineData(0, 1_000, "'pryvd backup restore core/1' brings its backup of")]
-    [InlineData(0, 1_001, "node n2 came back with a disk of")]
+    [InlineData(2_000, 0, "'pryvd component failover core/1' fails over to its standby on node n3")]
+    [InlineData(0, 1_000, "'pryvd backup restore core/1' restores its backup of")]
+    [InlineData(0, 1_001, "node n2 came back with a disk from")]
     public async Task Invariant_11_whoever_is_about_to_give_data_up_hears_what_there_is_of_it(int standbyMs, int diskMs, string said)
     {
         var lost = new Instance { Id = "core/1", Node = "n2", State = "data_lost", SavedMs = 1_000, DiskMs = diskMs, Standby = new Standby { Node = "n3", MomentMs = standbyMs } };
@@ -206,10 +206,10 @@ public sealed class ComponentVerbTests : IDisposable
         daemon.On<ChangeComponentRequest>(_ => new WriteReply { Index = 7 });
         daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = HealthyWaitTests.Standing("paused", "", HealthyWaitTests.Web()) });
         var run = await CliRun.Of(daemon, "component", "promote", "web");
-        Assert.Contains("paused: it goes on after 'pryvd component resume web'", run.Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains("paused: it continues after 'pryvd component resume web'", run.Out.ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>One instance is well, the other is in a crash loop.</summary>
+    /// <summary>Starts a fake daemon with one healthy instance and one in a crash loop.</summary>
     private static async Task<FakeDaemon> Ended()
     {
         var ended = HealthyWaitTests.One("web/1", "crash_loop");

@@ -7,7 +7,7 @@ using Pryvd.Tests.Outside;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>S6: one command line for several clusters.</summary>
+/// <summary>S6: contexts let one CLI work with several clusters.</summary>
 public sealed class ContextTests : IAsyncLifetime
 {
     private readonly TemporaryFolder _home = new();
@@ -49,14 +49,14 @@ public sealed class ContextTests : IAsyncLifetime
     [InlineData("context use nowhere", ExitCode.NotFound, "no context 'nowhere'")]
     [InlineData("context remove nowhere", ExitCode.NotFound, "no context 'nowhere'")]
     [InlineData("token list --context tset", ExitCode.NotFound, "Did you mean 'test'?")]
-    [InlineData("context add test /other", ExitCode.Conflict, "is there already")]
+    [InlineData("context add test /other", ExitCode.Conflict, "already exists")]
     [InlineData("context add default /s", ExitCode.WrongUsage, "cannot be the name")]
     [InlineData("context add a/b /s", ExitCode.WrongUsage, "cannot be the name")]
-    [InlineData("context add a n1.example", ExitCode.WrongUsage, "is no address")]
-    [InlineData("context add a ssh://-oProxyCommand=x", ExitCode.WrongUsage, "is no address")]
-    [InlineData("context add a ssh://-x@n1", ExitCode.WrongUsage, "is no address")]
-    [InlineData("context add a ssh://n1:99999", ExitCode.WrongUsage, "is no address")]
-    [InlineData("context add a https://n1", ExitCode.WrongUsage, "is no address")]
+    [InlineData("context add a n1.example", ExitCode.WrongUsage, "is not a valid address")]
+    [InlineData("context add a ssh://-oProxyCommand=x", ExitCode.WrongUsage, "is not a valid address")]
+    [InlineData("context add a ssh://-x@n1", ExitCode.WrongUsage, "is not a valid address")]
+    [InlineData("context add a ssh://n1:99999", ExitCode.WrongUsage, "is not a valid address")]
+    [InlineData("context add a https://n1", ExitCode.WrongUsage, "is not a valid address")]
     public async Task What_cannot_be_is_refused_with_the_reason(string line, int code, string reason)
     {
         await OkAsync("context add test /s");
@@ -84,11 +84,11 @@ public sealed class ContextTests : IAsyncLifetime
         Directory.CreateDirectory(_home.In("pryvd"));
         await File.WriteAllTextAsync(_home.In("pryvd/contexts.json"), "[]");
 
-        Assert.Contains("contexts.json is not as", (await RunAsync("token list")).Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("contexts.json is not a valid context file", (await RunAsync("token list")).Error.ToString(), StringComparison.Ordinal);
         await OkAsync($"token list --socket {_here.Socket}");
     }
 
-    /// <summary>The real ssh and the real sshd, which talk through a pipe instead of a port.</summary>
+    /// <summary>Uses the real ssh and sshd, connected through a pipe instead of a port.</summary>
     [ProgramFact("sshd")]
     public async Task Every_verb_works_over_ssh_with_its_exit_code()
     {
@@ -104,13 +104,13 @@ public sealed class ContextTests : IAsyncLifetime
         _there.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { new Var { Key = "pryvd.backup.to", Json = "\"/mnt/backups\"" } } });
         var elsewhere = await RunAsync("backup list --context far", ("PATH", tools));
         Assert.Equal(ExitCode.WrongUsage, elsewhere.ExitCode);
-        Assert.Contains("give the command on a node, such as far.example", elsewhere.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("run the command on a node, such as far.example", elsewhere.Error.ToString(), StringComparison.Ordinal);
 
-        // The folder is mounted here, too.
+        // Now the backup folder also exists on this machine.
         var mounted = Directory.CreateDirectory(_home.In("backups")).FullName;
         await File.WriteAllTextAsync(Path.Combine(mounted, "config"), "of restic");
         _there.On<ListVarsRequest>(_ => new ListVarsReply { Vars = { new Var { Key = "pryvd.backup.to", Json = $"\"{mounted}\"" } } });
-        Assert.DoesNotContain("give the command on a node", (await RunAsync("backup list --context far", ("PATH", tools))).Error.ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain("run the command on a node", (await RunAsync("backup list --context far", ("PATH", tools))).Error.ToString(), StringComparison.Ordinal);
 
         await OkAsync("context add nobody ssh://far.example/no/socket");
         var silent = await RunAsync("token list --context nobody --timeout 5s", ("PATH", tools));
@@ -134,7 +134,9 @@ public sealed class ContextTests : IAsyncLifetime
         Assert.Equal((0, 1), Asked());
     }
 
-    /// <summary>As on Windows, whose ssh leads no socket: the program itself is at the other end.</summary>
+    /// <summary>
+    /// On Windows ssh cannot forward a Unix socket, so pryvd itself runs at the remote end and relays the connection.
+    /// </summary>
     [ProgramFact("sshd")]
     public async Task Connections_go_through_the_streams_of_ssh_where_it_leads_no_socket()
     {
@@ -163,7 +165,7 @@ public sealed class ContextTests : IAsyncLifetime
         Assert.Contains("has not reached far.example in time", run.Error.ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>Puts an ssh with keys and a server of its own on the path.</summary>
+    /// <summary>Creates an ssh wrapper with its own keys and server, and returns a PATH that starts with it.</summary>
     private async Task<string> SshAsync(string settings = "", string ofServer = "")
     {
         var tools = Directory.CreateDirectory(_home.In("tools")).FullName;

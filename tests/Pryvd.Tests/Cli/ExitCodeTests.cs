@@ -5,7 +5,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>What goes wrong at the daemon or on the way to it, and the exit code that scripts rely on.</summary>
+/// <summary>Tests the exit codes that scripts rely on for errors from the daemon and errors in reaching it.</summary>
 public sealed class ExitCodeTests
 {
     [Theory]
@@ -23,7 +23,7 @@ public sealed class ExitCodeTests
         await using var daemon = await FakeDaemon.Started();
         daemon.On<GetVarRequest>(_ => throw FakeDaemon.Refusal(code, "Because of this."));
 
-        // Only what may pass is tried again until then; all others have time for a busy machine.
+        // Only transient errors are retried until the timeout. The others get a long timeout in case the machine is busy.
         var run = await CliRun.Of(daemon, "var", "get", "a", "--timeout", code == StatusCode.Unavailable ? "2s" : "30s");
         Assert.Equal((exit, ""), (run.ExitCode, run.Out.ToString()));
         Assert.StartsWith("error: ", run.Error.ToString(), StringComparison.Ordinal);
@@ -40,7 +40,7 @@ public sealed class ExitCodeTests
         daemon.Hang<GetVarRequest>().On<StatusRequest>(_ => new StatusReply { State = "running", Quorum = quorum, Leader = leader });
         var run = await CliRun.Of(daemon, "var", "get", "a", "--timeout", "100ms");
         Assert.Equal(exit, run.ExitCode);
-        Assert.Contains("no answer in time", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("The request timed out", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -60,7 +60,7 @@ public sealed class ExitCodeTests
         await File.WriteAllTextAsync(folder.In("dead.sock"), "");
         var run = await CliRun.Of(null, "var", "list", "--socket", folder.In("dead.sock"));
         Assert.Equal(ExitCode.Failed, run.ExitCode);
-        Assert.Contains("nobody listens", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("nothing is listening", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]

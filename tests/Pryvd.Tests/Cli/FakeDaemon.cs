@@ -12,7 +12,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>The public API on a real socket with answers made by hand, found by the type of the request.</summary>
+/// <summary>Serves the public API on a real socket with canned replies, which are selected by the type of the request.</summary>
 internal sealed class FakeDaemon : IAsyncDisposable
 {
     private static readonly FileDescriptor[] _files =
@@ -57,7 +57,7 @@ internal sealed class FakeDaemon : IAsyncDisposable
         return this;
     }
 
-    /// <summary>Never answers.</summary>
+    /// <summary>Makes requests of this type hang forever.</summary>
     public FakeDaemon Hang<TRequest>() where TRequest : IMessage
     {
         _answers[typeof(TRequest)] = _ => new TaskCompletionSource<IMessage>().Task;
@@ -70,7 +70,7 @@ internal sealed class FakeDaemon : IAsyncDisposable
         return this;
     }
 
-    /// <summary>Refuses a stream before it begins.</summary>
+    /// <summary>Rejects a streaming call before any message is sent.</summary>
     public FakeDaemon OnStreamRefuse<TRequest>(RpcException refusal) where TRequest : IMessage
     {
         _refusals[typeof(TRequest)] = refusal;
@@ -95,7 +95,7 @@ internal sealed class FakeDaemon : IAsyncDisposable
         await _app.StartAsync();
     }
 
-    /// <summary>Cuts the calls under way and takes the socket away.</summary>
+    /// <summary>Aborts the calls in progress and removes the socket.</summary>
     public async Task Crash()
     {
         using var now = new CancellationTokenSource();

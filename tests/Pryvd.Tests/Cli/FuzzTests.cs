@@ -3,7 +3,9 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>Whatever is typed: an exit code of the contract (255 is that of a plan that failed), and never a stack trace.</summary>
+/// <summary>
+/// Any arguments must lead to a documented exit code (255 is that of a failed plan), and never to a stack trace.
+/// </summary>
 [Trait("Category", "Fuzz")]
 public sealed class FuzzTests
 {
@@ -33,7 +35,7 @@ public sealed class FuzzTests
         _ => words[random.Next(words.Length)],
     };
 
-    // All words but dev, which would start real daemons.
+    // Leaves out 'dev', which would start real daemons.
     private static IEnumerable<string> Words(TemporaryFolder folder) => Tree.Paths().SelectMany(path => path.Split(' ')).Where(word => word != "dev")
         .Concat(Tree.Verbs().SelectMany(verb => verb.Options.Select(option => option.Name)))
         .Concat(["-o", "json", "table", "--socket", folder.In("s"), "--timeout", "10ms", "--", "-", "=", "a=b", "a=@", "a=@/nope", "a=-", "@x", "[suggest:3]", "[diagram]", "-h", "--help", "--version", "cluster", "group/x", "1", "-1", "\u0000", "😀", "\ud800", new string('x', 3000)]);

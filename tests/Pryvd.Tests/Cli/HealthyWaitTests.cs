@@ -5,7 +5,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>R5: what apply, scale and stop wait for, and what they say when it does not come.</summary>
+/// <summary>R5: tests what apply, scale and stop wait for, and what they report when it does not happen.</summary>
 public sealed class HealthyWaitTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -59,7 +59,7 @@ public sealed class HealthyWaitTests : IDisposable
         Shows(daemon, Web(One("web/0", "starting")), back);
         run = await CliRun.Of(daemon, "component", "apply", Path_, "--yes");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
-        Assert.Contains("Version 2 of web failed, and the version before came back by itself: web/0 crashed.", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("Version 2 of web failed and was rolled back automatically: web/0 crashed.", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -84,7 +84,10 @@ public sealed class HealthyWaitTests : IDisposable
         Assert.Contains("\u001b[2Aweb/0  n1  healthy\u001b[K\nweb/1  n1  healthy\u001b[K\n", run.Out.ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>The daemon restarts with a new version, for example. What was known before holds until all is known again.</summary>
+    /// <summary>
+    /// This happens when the daemon restarts for an upgrade, for example. The previous state stays in effect until the new watch
+    /// is synced.
+    /// </summary>
     [Fact]
     public async Task Apply_waits_on_when_the_daemon_goes_away_and_comes_back()
     {
@@ -113,20 +116,20 @@ public sealed class HealthyWaitTests : IDisposable
         Assert.Contains("\"healthy\": false", (await CliRun.Of(daemon, "component", "apply", Path_, "--yes", "-o", "json")).Out.ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>Somebody may copy its data next.</summary>
+    /// <summary>The stop must be complete because the operator may copy the data next.</summary>
     [Fact]
     public async Task A_stop_waits_until_the_programs_have_ended_and_names_those_that_nobody_can_ask()
     {
         await using var daemon = await Applying();
         daemon.On<GetComponentRequest>(_ => new GetComponentReply { Component = Web(One("web/0", "healthy")) }).On<ChangeComponentRequest>(_ => new WriteReply { Index = 7 });
         var away = One("web/1", "unknown", "");
-        away.Detail = "node n2 is dead; it said healthy last";
+        away.Detail = "node n2 is dead; it last reported healthy";
         Component[] steps = [Web(One("web/0", "healthy", "is to stop"), away), Web(One("web/0", "stopped", ""), away)];
         steps.ToList().ForEach(step => step.Stopped = true);
         Shows(daemon, steps);
         var run = await CliRun.Of(daemon, "component", "stop", "web");
         Assert.EndsWith("web/0  n1  stopped\nweb is stopped; 'pryvd component start web' starts it.\n", run.Out.ToString(), StringComparison.Ordinal);
-        Assert.EndsWith("note: web/1 may still run: node n2 is dead; it said healthy last.\n", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.EndsWith("note: web/1 may still run: node n2 is dead; it last reported healthy.\n", run.Error.ToString(), StringComparison.Ordinal);
 
         Shows(daemon, steps[0]);
         run = await CliRun.Of(daemon, "component", "stop", "web", "--timeout", "1s");
@@ -145,7 +148,7 @@ public sealed class HealthyWaitTests : IDisposable
         Shows(daemon, steps);
         var run = await CliRun.Of(daemon, "component", "delete", "web", "--yes");
         Assert.True(run.ExitCode == ExitCode.Done, run.Error.ToString());
-        Assert.EndsWith("note: web is gone when the node of web/1 can be reached.\n", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.EndsWith("note: the deletion of web completes when the node of web/1 can be reached.\n", run.Error.ToString(), StringComparison.Ordinal);
 
         Shows(daemon, steps[0]);
         run = await CliRun.Of(daemon, "component", "delete", "web", "--yes", "--timeout", "1s");
@@ -174,7 +177,7 @@ public sealed class HealthyWaitTests : IDisposable
         daemon.OnStreamRefuse<WatchComponentsRequest>(FakeDaemon.Refusal(StatusCode.Unimplemented, "unknown method"));
         var run = await CliRun.Of(daemon, "component", "apply", Path_, "--yes");
         Assert.Single(daemon.Of<ApplyComponentsRequest>());
-        Assert.Contains("error: The cluster goes on with it, but its daemon is older", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("error: The change continues in the cluster, but the daemon is older", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -200,7 +203,7 @@ public sealed class HealthyWaitTests : IDisposable
         Shows(daemon, Web(One("web/0", "crash_loop"), new Instance { Id = "web/1", State = "pending", Missing = "has no node yet" }));
         var run = await CliRun.Of(daemon, "component", "apply", Path_, "--yes", "--timeout", "1s");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
-        Assert.Contains("after 1 s not all is healthy: web/0 is crash_loop; web/1 has no node yet.", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("after 1 s not all instances are healthy: web/0 is crash_loop; web/1 has no node yet.", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Contains("pryvd component explain web/0", run.Error.ToString(), StringComparison.Ordinal);
     }
 
@@ -211,7 +214,7 @@ public sealed class HealthyWaitTests : IDisposable
         Shows(daemon, Web(One("web/0", "crash_loop")), Web(One("web/0", "starting")));
         var run = new CliRun(daemon) { Clock = new HastyClock() };
         Assert.Equal(ExitCode.Failed, await run.Go(["component", "apply", Path_, "--yes"]));
-        Assert.Contains("not all gets healthy: web/0 is starting.", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("some instances do not become healthy: web/0 is starting.", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Contains("'pryvd component explain web/0' says why and shows its last output", run.Error.ToString(), StringComparison.Ordinal);
     }
 
@@ -239,7 +242,10 @@ public sealed class HealthyWaitTests : IDisposable
         Assert.Contains("web/0 has no node yet: its data is on two nodes", run.Error.ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>Nothing that may be applied or set later helps. An instance that goes on with its former file is not updated either.</summary>
+    /// <summary>
+    /// Waiting is pointless, because nothing that is applied or set later helps. An instance that keeps running with its previous
+    /// file does not count as updated either.
+    /// </summary>
     [Theory]
     [InlineData("failed", "is failed on n1")]
     [InlineData("healthy", "runs on n1, but file a.conf could not be made anew")]
@@ -256,7 +262,7 @@ public sealed class HealthyWaitTests : IDisposable
         Assert.InRange(TimeProvider.System.GetElapsedTime(began), TimeSpan.Zero, TimeSpan.FromSeconds(15));
     }
 
-    /// <summary>Its node makes the files a moment after the new version is there.</summary>
+    /// <summary>The node renders the files shortly after it receives the new version.</summary>
     [Fact]
     public async Task A_file_that_cannot_be_made_is_told_although_the_instance_was_healthy_at_first()
     {
@@ -272,7 +278,7 @@ public sealed class HealthyWaitTests : IDisposable
 
     private static ComponentNews Synced => new() { Synced = true };
 
-    /// <summary>The component as it is at first, then each change of it, and then nothing more.</summary>
+    /// <summary>Makes the watch send the initial state of the component, then each change, and then stay idle.</summary>
     internal static void Shows(FakeDaemon daemon, params Component[] steps) => daemon.OnStream<WatchComponentsRequest>(async (_, write, stop) =>
     {
         foreach (var (component, number) in steps.Select((component, number) => (component, number)))
@@ -292,7 +298,7 @@ public sealed class HealthyWaitTests : IDisposable
         return daemon;
     }
 
-    /// <summary>Ten seconds pass in one.</summary>
+    /// <summary>A clock that runs ten times as fast.</summary>
     internal sealed class HastyClock : TimeProvider
     {
         public override long GetTimestamp() => base.GetTimestamp() * 10;
@@ -312,7 +318,7 @@ public sealed class HealthyWaitTests : IDisposable
         return component;
     }
 
-    /// <param name="missing">Null for what follows from the state.</param>
+    /// <param name="missing">The unmet condition, or null to derive it from the state.</param>
     internal static Instance One(string id, string state, string? missing = null) =>
         new() { Id = id, Node = "n1", State = state, Wanted = true, SpecVersion = 2, Missing = missing ?? (state == "healthy" ? "" : $"is {state}") };
 }

@@ -3,7 +3,7 @@ using Pryvd.Cli;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>R9: what commands show of the jobs that they start.</summary>
+/// <summary>R9: tests what commands show about the jobs that they start.</summary>
 public sealed class JobVerbTests
 {
     private static readonly Job Moving = new()
@@ -64,7 +64,7 @@ public sealed class JobVerbTests
         await stop.CancelAsync();
 
         Assert.Equal(ExitCode.Interrupted, await running);
-        Assert.EndsWith("note: job 1 goes on; 'pryvd job watch 1' follows it, 'pryvd job cancel 1' ends it.\n", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.EndsWith("note: job 1 continues; 'pryvd job watch 1' follows it, 'pryvd job cancel 1' cancels it.\n", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]

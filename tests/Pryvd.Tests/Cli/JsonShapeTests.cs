@@ -4,7 +4,7 @@ using Pryvd.Cli;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>The JSON that scripts rely on: names, order and types.</summary>
+/// <summary>Tests the JSON output that scripts rely on: property names, order and types.</summary>
 public sealed class JsonShapeTests
 {
     private const long Moment = 1_763_690_400_123;

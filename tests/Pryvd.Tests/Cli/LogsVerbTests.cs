@@ -6,7 +6,7 @@ using Pryvd.Guard.Output;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>V5: what is shown of the output of instances.</summary>
+/// <summary>V5: tests how the CLI shows the output of instances.</summary>
 public sealed class LogsVerbTests
 {
     [Fact]

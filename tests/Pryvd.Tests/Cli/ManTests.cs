@@ -4,7 +4,7 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>The manual is made of what --help is made of.</summary>
+/// <summary>The man pages are generated from the same definitions as --help.</summary>
 public sealed class ManTests
 {
     [Fact]

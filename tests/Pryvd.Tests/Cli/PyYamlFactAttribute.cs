@@ -3,7 +3,10 @@ using System.Diagnostics;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>A test that needs Debian's python3-yaml: skipped with the reason where it is missing, unless PRYVD_REQUIRE_ALL=1.</summary>
+/// <summary>
+/// Marks a test that needs Debian's python3-yaml. The test is skipped, with a reason, if that is missing, unless
+/// PRYVD_REQUIRE_ALL=1.
+/// </summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class PyYamlFactAttribute : FactAttribute
 {

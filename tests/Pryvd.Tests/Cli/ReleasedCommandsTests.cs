@@ -3,7 +3,10 @@ using System.Runtime.CompilerServices;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>Scripts that were written for a release go on working: each file in released/ lists the commands and options that one had, a line each.</summary>
+/// <summary>
+/// Scripts written for a release must keep working. Each file in released/ lists the commands and options of one release, one per
+/// line.
+/// </summary>
 public sealed class ReleasedCommandsTests
 {
     public static TheoryData<string> Releases => [.. Directory.GetFiles(Folder()).Select(file => Path.GetFileName(file)!)];

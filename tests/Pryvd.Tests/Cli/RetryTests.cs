@@ -5,7 +5,7 @@ using Pryvd.Cli.Calling;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>Invariant 5: a retry carries the same request id, so that it counts once.</summary>
+/// <summary>Invariant 5: a retry carries the same request id, so the write is applied only once.</summary>
 public sealed class RetryTests
 {
     [Theory]

@@ -2,7 +2,7 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>Stands where the daemon would run, and remembers the options that it was given.</summary>
+/// <summary>Stands in for the daemon and records the options that it was started with.</summary>
 internal sealed class RunProbe
 {
     public DaemonOptions? Options { get; private set; }

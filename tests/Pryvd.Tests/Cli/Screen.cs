@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>What was printed, readable while more is being printed.</summary>
+/// <summary>Captures output, which can be read safely while more is being written.</summary>
 internal sealed class Screen : TextWriter
 {
     private static readonly TimeSpan _deadline = TimeSpan.FromSeconds(20);
@@ -27,7 +27,7 @@ internal sealed class Screen : TextWriter
         }
     }
 
-    /// <summary>Comes back when the text is there.</summary>
+    /// <summary>Waits until the output contains the text.</summary>
     public async Task Shows(string text)
     {
         using var deadline = new CancellationTokenSource(_deadline);

@@ -5,7 +5,7 @@ using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>V5: every --since takes a time ago and the position of an event.</summary>
+/// <summary>V5: every --since option accepts a duration or an event position.</summary>
 public sealed class SinceTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.UtcNow;
@@ -52,7 +52,7 @@ public sealed class SinceTests
         Assert.Equal("1:9:0", daemon.Of<ListEventsRequest>()[0].Since);
     }
 
-    /// <summary>As journalctl takes them.</summary>
+    /// <summary>These are the formats that journalctl accepts.</summary>
     [Theory]
     [InlineData("2026-12-21 14:00", "2026-12-21T13:00:00Z")]
     [InlineData("2026-12-21 14:00:30", "2026-12-21T13:00:30Z")]

@@ -6,7 +6,9 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>S5: a saved snapshot is there whole or not at all, and never in the place of another.</summary>
+/// <summary>
+/// S5: a snapshot file is written completely or not at all, and does not overwrite another file without confirmation.
+/// </summary>
 public sealed class SnapshotVerbTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -22,7 +24,7 @@ public sealed class SnapshotVerbTests : IDisposable
     }
 
     [Theory]
-    [InlineData(0, 9, "cut off")]
+    [InlineData(0, 9, "is truncated")]
     [InlineData(1, 3, "has a gap")]
     public async Task A_snapshot_that_is_cut_off_or_has_a_gap_leaves_no_file(long offset, long total, string said)
     {

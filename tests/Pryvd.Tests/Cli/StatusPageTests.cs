@@ -3,7 +3,7 @@ using Pryvd.Cli;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>The page of three in the morning (V5, M9): what is wrong comes first, with what to do.</summary>
+/// <summary>Tests the status page (V5, M9). Problems come first, with what to do about them.</summary>
 public sealed class StatusPageTests
 {
     [Fact]
@@ -23,7 +23,7 @@ public sealed class StatusPageTests
                 n1       voter     ready   10.0.0.1:7411   ?           ?        a
             *   n2       voter     ready   10.0.0.2:7411   -           0        a
                 n3       learner   ready   10.0.0.3:7411   40 ms ago   20       -
-            * leader; HEARD and BEHIND are known to the leader alone
+            * leader; only the leader knows HEARD and BEHIND
 
             timing    heartbeat 50 ms, election 300 to 600 ms
             measured  round trip p99 2 ms, flush p99 30 ms
@@ -69,7 +69,7 @@ public sealed class StatusPageTests
         Assert.Contains("leader    none known", page, StringComparison.Ordinal);
     }
 
-    /// <summary>M14: whoever recovers then gives up voters that have everything.</summary>
+    /// <summary>M14: a recovery in this situation would abandon voters that have all data.</summary>
     [Fact]
     public async Task Where_a_full_disk_is_the_reason_nobody_is_sent_to_recover()
     {

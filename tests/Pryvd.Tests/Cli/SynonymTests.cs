@@ -2,7 +2,7 @@ using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>What people type who know Docker, kubectl or Nomad.</summary>
+/// <summary>Tests the commands that users of Docker, kubectl or Nomad are likely to type.</summary>
 public sealed class SynonymTests
 {
     [Theory]

@@ -2,7 +2,7 @@ using Pryv.V1;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>Whatever a value or a name holds, it does not control the terminal of the person who looks at it.</summary>
+/// <summary>Escape sequences in a value or a name must not control the user's terminal.</summary>
 public sealed class TerminalTests
 {
     private const string Hostile = "\"one\\u001b]0;title\\u0007\\u001b[2J\\r\\u009b31m\\ntwo\\tthree\"";

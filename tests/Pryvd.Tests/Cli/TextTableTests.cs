@@ -4,7 +4,7 @@ using Pryvd.Cli.Printing;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>Tables on terminals of any width.</summary>
+/// <summary>Tests table layout on terminals of any width.</summary>
 public sealed class TextTableTests
 {
     private const string Reason = "placed on node-in-frankfurt-17: it has the fewest instances of the component, and the datacenter has the fewest of them";
@@ -73,7 +73,7 @@ public sealed class TextTableTests
         Assert.Equal($"A   B\nx   {Reason}{Reason}\n", output.ToString());
     }
 
-    /// <summary>With 20,000 rows, blanks for one value of a megabyte would be 20 gigabytes.</summary>
+    /// <summary>Padding 20,000 rows to the width of a one-megabyte value would take 20 gigabytes.</summary>
     [Fact]
     public void A_long_cell_costs_nothing_in_other_rows()
     {

@@ -3,7 +3,7 @@ using Pryvd.Cli;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>V5: the cluster on one screen, with what needs a look first.</summary>
+/// <summary>V5: 'top' shows the cluster on one screen, with alerts first.</summary>
 public sealed class TopTests
 {
     private static readonly StatusReply Lost = new() { State = "running", Cluster = "prod", Node = "n1", Info = new ReadInfo { Stale = true, AgeMs = 12_000 } };
@@ -17,9 +17,9 @@ public sealed class TopTests
 
         Assert.Equal(
             """
-            prod  n2 leads  nodes: 2  instances: 1 of 2 well
+            prod  n2 leads  nodes: 2  instances: 1 of 2 healthy
 
-            NEEDS A LOOK
+            ALERTS
             WHAT     STATE        WHY
             n2       dead
             core/1   crash_loop   exit code 1
@@ -48,7 +48,7 @@ public sealed class TopTests
         daemon.On<StatusRequest>(_ => StatusPageTests.Healthy());
         await run.Out.Shows("n2 leads");
         await daemon.Crash();
-        await run.Out.Shows("The daemon does not answer");
+        await run.Out.Shows("The daemon is not responding");
         await stop.CancelAsync();
 
         Assert.Equal(ExitCode.Interrupted, await running);
@@ -86,7 +86,7 @@ public sealed class TopTests
 
         await run.Go(["top", "--timeout", "1s"]).WaitAsync(TimeSpan.FromSeconds(30));
 
-        Assert.Matches(@"\(\d+ more lines; a higher window has them\)", run.Out.ToString());
+        Assert.Matches(@"\(\d+ more lines; enlarge the window to see them\)", run.Out.ToString());
         Assert.DoesNotContain("n99", run.Out.ToString(), StringComparison.Ordinal);
     }
 

@@ -4,7 +4,7 @@ using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>All commands, for tests that hold for each.</summary>
+/// <summary>Enumerates all CLI commands, for tests that apply to each of them.</summary>
 internal static class Tree
 {
     public static RootCommand Root()
@@ -17,7 +17,7 @@ internal static class Tree
 
     public static IEnumerable<string> Paths() => Below(Root()).Select(pair => pair.Path);
 
-    /// <summary>Without those that only programs call.</summary>
+    /// <summary>Returns the command paths without the hidden commands, which only programs call.</summary>
     public static IEnumerable<string> ShownPaths() => Below(Root()).Where(pair => !pair.Verb.Hidden).Select(pair => pair.Path);
 
     private static IEnumerable<(string Path, Verb Verb)> Below(Command command, string path = "") =>

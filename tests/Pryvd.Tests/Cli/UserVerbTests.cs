@@ -4,7 +4,7 @@ using Pryvd.Cli;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>S2: users at the command line.</summary>
+/// <summary>S2: tests the user commands of the CLI.</summary>
 public sealed class UserVerbTests
 {
     [Fact]
@@ -15,9 +15,9 @@ public sealed class UserVerbTests
         await File.WriteAllLinesAsync(file, ["# name, instance", "", "\"known\";core/3\r", .. Enumerable.Range(0, 2_500).Select(number => $"user{number}")]);
         var run = await CliRun.Of(daemon, "user", "add", "--component", "core", "--file", file);
         File.Delete(file);
-        Assert.Equal("2500 users are added; 1 were known before and stay where they are.\n", run.Out.ToString());
+        Assert.Equal("2500 users are added; 1 already existed and stay where they are.\n", run.Out.ToString());
         Assert.Equal([501, 1_000, 1_000], daemon.Of<AddUsersRequest>().Select(request => request.Users.Count).Order());
-        Assert.Equal((ExitCode.Conflict, true), (run.ExitCode, run.Error.ToString()!.Contains("known lives in core/0, not in core/3", StringComparison.Ordinal)));
+        Assert.Equal((ExitCode.Conflict, true), (run.ExitCode, run.Error.ToString()!.Contains("known is in core/0, not in core/3", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -29,7 +29,7 @@ public sealed class UserVerbTests
         var run = await CliRun.Of(daemon, "user", "add", "--file", file);
         File.Delete(file);
         Assert.Equal(ExitCode.Failed, run.ExitCode);
-        Assert.Contains("line 2: 'b/b' is no name", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("line 2: 'b/b' is not a valid user name", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -57,7 +57,7 @@ public sealed class UserVerbTests
     {
         await using var daemon = await FakeDaemon.Started();
         daemon.On<RemoveUsersRequest>(_ => new WriteReply());
-        Assert.Contains("deletes it at its next start", (await CliRun.Of(daemon, "user", "remove", "ana")).Out.ToString(), StringComparison.Ordinal);
+        Assert.Contains("deletes the data at its next start", (await CliRun.Of(daemon, "user", "remove", "ana")).Out.ToString(), StringComparison.Ordinal);
     }
 
     private static async Task<FakeDaemon> Taking()

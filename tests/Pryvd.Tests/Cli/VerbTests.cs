@@ -13,7 +13,7 @@ using SpecJson = Pryvd.Model.Components.SpecJson;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>What each verb asks of the daemon.</summary>
+/// <summary>Tests the request that each verb sends to the daemon.</summary>
 public sealed class VerbTests
 {
     [Theory]
@@ -105,7 +105,7 @@ public sealed class VerbTests
     [Theory]
     [InlineData("missing", "There is no file")]
     [InlineData(".", "is a directory; name a file")]
-    [InlineData("large", "the most that is taken here")]
+    [InlineData("large", "is larger than the limit")]
     [InlineData("binary", "is not UTF-8 text")]
     public async Task A_file_that_cannot_be_a_value_is_refused_before_the_daemon_is_asked(string name, string said)
     {
@@ -163,7 +163,7 @@ public sealed class VerbTests
         daemon.OnStream<JoinRequest>((_, write, _) => write(new Progress { Step = "admit" }));
         var run = new CliRun(daemon) { Environment = { ["PRYVD_TOKEN"] = "tok" } };
         Assert.Equal(ExitCode.Failed, await run.Go(["join", "n1"]));
-        Assert.Contains("give the same command again", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("run the same command again", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -178,7 +178,7 @@ public sealed class VerbTests
         var run = new CliRun(daemon) { CanAsk = true }.Typing(typed);
         Assert.Equal(exit, await run.Go(["raft", "remove", "n3"]));
         Assert.Equal(removals, daemon.Of<RemoveMemberRequest>().Count);
-        Assert.Contains("Go on? [y/N]", run.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("Continue? [y/N]", run.Error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]

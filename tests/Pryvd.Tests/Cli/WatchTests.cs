@@ -4,7 +4,7 @@ using Pryvd.Cli;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>O6, V5: what is followed goes on from where it was, without gap or repeat.</summary>
+/// <summary>O6, V5: an interrupted watch resumes from its last position, without gaps or repeats.</summary>
 public sealed class WatchTests
 {
     [Fact]
@@ -17,7 +17,7 @@ public sealed class WatchTests
         var running = run.Go(["event", "watch", "--since", "1:1:0", "-o", "json"], stop.Token);
         await run.Out.Shows("1:2:0");
         await daemon.Crash();
-        await run.Error.Shows("the watch was cut");
+        await run.Error.Shows("the watch was interrupted");
         await daemon.Start();
         await run.Out.Shows("1:3:0");
         await run.Error.Shows("the daemon is back");
@@ -42,7 +42,7 @@ public sealed class WatchTests
         var running = run.Go(["logs", "core/0", "-f"], stop.Token);
         await run.Out.Shows("before");
         await daemon.Crash();
-        await run.Error.Shows("the watch was cut");
+        await run.Error.Shows("the watch was interrupted");
         await daemon.Start();
         await run.Out.Shows("behind");
         await stop.CancelAsync();
@@ -121,7 +121,7 @@ public sealed class WatchTests
         daemon.OnStreamRefuse<WatchVarsRequest>(FakeDaemon.Refusal(StatusCode.Unavailable, "There is no leader."));
         var run = await CliRun.Of(daemon, "var", "watch", "--timeout", "2s");
         Assert.Equal(ExitCode.NoLeader, run.ExitCode);
-        Assert.Single(run.Error.ToString().Split('\n'), line => line.Contains("the watch was cut", StringComparison.Ordinal));
+        Assert.Single(run.Error.ToString().Split('\n'), line => line.Contains("the watch was interrupted", StringComparison.Ordinal));
         Assert.DoesNotContain("is back", run.Error.ToString(), StringComparison.Ordinal);
         Assert.True(daemon.Of<WatchVarsRequest>().Count > 1);
     }

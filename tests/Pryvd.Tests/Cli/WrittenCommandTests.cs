@@ -4,7 +4,7 @@ using Pryvd.Tests.House;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>Whoever copies a command out of the documentation, an example or a help page gets what it says.</summary>
+/// <summary>Every command in the documentation, the examples and the help pages must parse.</summary>
 public sealed class WrittenCommandTests
 {
     private static readonly HashSet<string> _paths = [.. Tree.Paths()];
@@ -38,7 +38,7 @@ public sealed class WrittenCommandTests
 
     private static string? Problem(string place, string[] words)
     {
-        // A sentence may name a command without what it takes.
+        // Prose may mention a command without its arguments.
         if (_paths.Contains(string.Join(' ', words)))
         {
             return null;

@@ -4,14 +4,17 @@ using Pryvd.Tests.House;
 
 namespace Pryvd.Tests.Cli;
 
-/// <summary>Finds the commands of pryvd that people read in the documentation and in the examples, comments included, and takes them apart as a shell does.</summary>
+/// <summary>
+/// Finds the pryvd commands in the documentation and the examples, including comments, and splits them into arguments as a shell
+/// would.
+/// </summary>
 internal static partial class WrittenCommands
 {
     private static readonly string[] _texts = [".md", ".yaml", ".yml", ".tf", ".sh", ".j2", ".ini", ".json"];
 
     private static readonly HashSet<string> _first = [.. Tree.Root().Subcommands.Select(command => command.Name)];
 
-    /// <summary>Each with its place, as file:line, and its words without the name of the program.</summary>
+    /// <summary>Returns each command with its location, as file:line, and its arguments without the program name.</summary>
     public static IEnumerable<(string Place, string[] Words)> All()
     {
         foreach (var file in Files())
@@ -28,8 +31,8 @@ internal static partial class WrittenCommands
         }
     }
 
-    /// <param name="written">A line.</param>
-    /// <param name="isCode">Whether it may be a command without quotes around it.</param>
+    /// <param name="written">The line to search.</param>
+    /// <param name="isCode">Whether the line is code, in which a command may appear without surrounding quotes.</param>
     public static IEnumerable<string[]> In(string written, bool isCode = true)
     {
         var line = Filled().Replace(Filled().Replace(written, "FILLED"), "FILLED");
@@ -40,7 +43,7 @@ internal static partial class WrittenCommands
             var isQuoted = quote is '\'' or '`' or '"' && rest.Contains(quote, StringComparison.Ordinal);
             var words = Split(isQuoted ? rest[..rest.IndexOf(quote, StringComparison.Ordinal)] : rest).ToArray();
 
-            // The name of the program may also stand in a sentence.
+            // The word pryvd also appears in ordinary prose, which is not a command.
             if (words.Length > 0 && (isQuoted || (isCode && (_first.Contains(words[0]) || Begins().IsMatch(line[..found.Index])))))
             {
                 yield return words;
@@ -52,7 +55,10 @@ internal static partial class WrittenCommands
         .Concat(Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs"), "*.md")).Append(Path.Combine(Repository.Root, "README.md"))
         .Where(file => _texts.Contains(Path.GetExtension(file)) && !file.Contains("/bin/", StringComparison.Ordinal) && !file.Contains("/obj/", StringComparison.Ordinal));
 
-    /// <summary>Up to what ends a command: a comment, a pipe, a redirection. What may be left away stands in brackets.</summary>
+    /// <summary>
+    /// Splits the text up to the end of the command: a comment, a pipe or a redirection. Brackets around optional arguments are
+    /// removed.
+    /// </summary>
     private static IEnumerable<string> Split(string text)
     {
         var word = new StringBuilder();
@@ -99,11 +105,11 @@ internal static partial class WrittenCommands
     [GeneratedRegex(@"(?<=^|[\s'""`(])pryvd (?=[a-z-])")]
     private static partial Regex Program();
 
-    /// <summary>What a shell or a template puts in is any text.</summary>
+    /// <summary>Matches command substitutions and template expressions, which can expand to any text.</summary>
     [GeneratedRegex(@"\$\([^()]*\)|\{\{.*?\}\}")]
     private static partial Regex Filled();
 
-    /// <summary>What stands before a command at the beginning of a line.</summary>
+    /// <summary>Matches what may precede a command at the start of a line.</summary>
     [GeneratedRegex(@"^\s*(#\s*)?(\$\s+)?(sudo |ssh \S+ )?$")]
     private static partial Regex Begins();
 }

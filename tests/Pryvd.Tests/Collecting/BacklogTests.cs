@@ -4,7 +4,9 @@ using Pryvd.Guard.Output;
 
 namespace Pryvd.Tests.Collecting;
 
-/// <summary>V3: nothing that an instance wrote is left out or sent twice, but for what was deleted, which is said.</summary>
+/// <summary>
+/// V3: every line of an instance is sent exactly once. Lines that were deleted before they were sent are reported as lost.
+/// </summary>
 public sealed class BacklogTests : IDisposable
 {
     private static readonly DateTimeOffset _now = new(2026, 1, 31, 12, 0, 0, TimeSpan.Zero);
@@ -44,7 +46,7 @@ public sealed class BacklogTests : IDisposable
         Assert.False(Rest().IsLost);
     }
 
-    /// <summary>All that waits, for a sender that has just started.</summary>
+    /// <summary>Reads all pending lines, as a newly started sender would.</summary>
     private (List<string> Lines, bool IsLost) Rest()
     {
         var backlog = new Backlog(_folder, "core/0") { Position = _position };
@@ -65,7 +67,7 @@ public sealed class BacklogTests : IDisposable
         using var log = new InstanceLog(_folder, fileBytes, files);
         for (var i = 0; i < lines; i++, _written++)
         {
-            // Each file begins at another time.
+            // Each file must start with a different timestamp.
             var time = _now.AddMilliseconds(_written);
             log.Add("stdout", Encoding.UTF8.GetBytes($"line {_written}"), time);
             log.Flush(time);

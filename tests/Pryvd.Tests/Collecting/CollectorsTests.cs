@@ -5,7 +5,9 @@ using Pryvd.Tests.Planning;
 
 namespace Pryvd.Tests.Collecting;
 
-/// <summary>V3: lines go to a collector of their own datacenter, and to another one only if a setting says so.</summary>
+/// <summary>
+/// V3: log lines go to a collector in their own datacenter, and to another datacenter only if a setting allows it.
+/// </summary>
 public sealed class CollectorsTests
 {
     private static readonly TagSet _collects = TagSet.From([new("duty.logs", "yes")]);

@@ -6,7 +6,7 @@ using Pryvd.Tests.Planning;
 
 namespace Pryvd.Tests.Collecting;
 
-/// <summary>V3, V4: what a collector keeps, and what is found in it.</summary>
+/// <summary>V3, V4: tests retention and search in a collector's log store.</summary>
 public sealed class LogStoreTests : IDisposable
 {
     private static readonly DateTimeOffset _now = new(2026, 1, 31, 12, 30, 0, TimeSpan.Zero);
@@ -99,7 +99,7 @@ public sealed class LogStoreTests : IDisposable
         Assert.Equal(["before", "after"], Found(new()));
     }
 
-    /// <summary>V3: important entries are kept apart from volume.</summary>
+    /// <summary>V3: important entries are stored separately from bulk output.</summary>
     [Fact]
     public void A_flood_pushes_out_the_oldest_of_its_kind_and_nothing_that_is_important()
     {

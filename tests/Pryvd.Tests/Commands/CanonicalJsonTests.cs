@@ -7,7 +7,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>Invariant 4: rows are valid JSON, whatever text they hold, and always the same bytes.</summary>
+/// <summary>Invariant 4: rows are valid JSON for any text, and always serialize to the same bytes.</summary>
 public sealed class CanonicalJsonTests
 {
     [Fact]

@@ -4,7 +4,9 @@ using Pryvd.Model;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>M11, M13, O6 and invariant 5: versions, epochs, requests, and events with their bounds.</summary>
+/// <summary>
+/// M11, M13, O6 and invariant 5: tests cluster versions, epochs, request ids, and the retention limits of events.
+/// </summary>
 public sealed class ClusterCommandTests
 {
     private readonly MemoryRecords records = new(keptRequests: 20);

@@ -6,7 +6,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>O2, O4, O5, R5: what becomes of components, decisions and statuses, and what is refused.</summary>
+/// <summary>O2, O4, O5, R5: tests how commands on components, decisions and statuses are applied or rejected.</summary>
 public sealed class ComponentCommandTests
 {
     private readonly MemoryRecords _records = MakeRunning.Cluster();
@@ -61,7 +61,7 @@ public sealed class ComponentCommandTests
         Assert.Equal(2u, CommandVersions.Of(filed));
         Assert.Contains("not in canonical form", _records.Apply(filed).Message, StringComparison.Ordinal);
 
-        // In the words of version 0.1, whose nodes write them into their rows.
+        // The wording must be that of version 0.1, because nodes of that version write it into their rows.
         var refused = _records.Apply(put);
         Assert.Equal("invalid", refused.Code);
         Assert.EndsWith("PRYVD_EPOCH, PRYVD_SOCKET. For the text itself write $${...}", refused.Message, StringComparison.Ordinal);
@@ -183,7 +183,7 @@ public sealed class ComponentCommandTests
         Assert.Equal((3, 3), Versions());
         Assert.Empty(Decide("update", "core", 1).Refused);
 
-        // Back to what core/0 still runs; then to what nobody runs any more.
+        // First return to the spec that core/0 still runs, then to one that no instance runs any more.
         Ok(MakeRunning.Put(first));
         Assert.Equal((4, 1), Versions());
         Assert.Equal((1, 3), (_records.Assigned("core", 0).RunVersion, _records.Assigned("core", 1).RunVersion));

@@ -7,13 +7,16 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>O4, R3, invariant 4: random sequences of commands on components against a model that a child could check.</summary>
+/// <summary>O4, R3, invariant 4: checks random sequences of component commands against a trivially simple model.</summary>
 public sealed class ComponentModelTests
 {
     private const int Names = 2;
     private const int Ordinals = 3;
 
-    /// <summary>What, which component, which ordinal, which node or number, how stale: small numbers, so that they meet often, and shrink.</summary>
+    /// <summary>
+    /// Each step is five numbers: action, component, ordinal, node or value, and staleness. The numbers are small so that they
+    /// collide often and shrink well.
+    /// </summary>
     private static readonly Arbitrary<byte[][]> Steps = Gen.Choose(0, 11).Select(number => (byte)number).ArrayOf(5).ArrayOf().ToArbitrary();
 
     [Fact]
@@ -66,7 +69,13 @@ public sealed class ComponentModelTests
     {
         var reply = records.Apply(MakeRunning.Change(name, stopped));
         var item = Found(model, name);
-        Assert.Equal(item is null ? "not_found" : item.Deleting ? "conflict" : "ok", reply.Code);
+        var expected = item switch
+        {
+            null => "not_found",
+            { Deleting: true } => "conflict",
+            _ => "ok",
+        };
+        Assert.Equal(expected, reply.Code);
         if (reply.Code == "ok")
         {
             model[name] = item! with { Stopped = stopped };
@@ -179,7 +188,7 @@ public sealed class ComponentModelTests
         Assert.Equal(running.Assignments.Count, running.Assignments.All.Count());
         Assert.Equal(running.Assignments.Count, records.State.Nodes.Living.Sum(node => running.Assignments.On(node.Id).Count()));
 
-        // An older spec is kept exactly as long as somebody has it.
+        // An older spec is kept exactly as long as an assignment uses it.
         var older = running.Assignments.All.Where(item => item.SpecVersion != running.Components[item.Instance.Component].Version)
             .Select(item => SpecRow.Key(item.Instance.Component, item.SpecVersion)).Distinct().Order(StringComparer.Ordinal);
         Assert.Equal(older, records.Rows[Tables.Specs].Keys);

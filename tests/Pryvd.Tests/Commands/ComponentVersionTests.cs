@@ -3,7 +3,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>R5: what a cluster remembers of the versions of a component.</summary>
+/// <summary>R5: tests the version history that the cluster keeps for a component.</summary>
 public sealed class ComponentVersionTests
 {
     private readonly MemoryRecords _records = MakeRunning.Cluster().Raised();
@@ -38,7 +38,7 @@ public sealed class ComponentVersionTests
         RequireSameOnDisk();
     }
 
-    /// <summary>A component of 64 KiB would otherwise hold megabytes in the memory of every node.</summary>
+    /// <summary>A component of 64 KiB would otherwise use megabytes of memory on every node.</summary>
     [Fact]
     public void Large_specs_are_forgotten_earlier()
     {
@@ -64,7 +64,10 @@ public sealed class ComponentVersionTests
         Assert.Equal(VersionFate.Open, Versions.Find("core", 3)!.Fate);
     }
 
-    /// <summary>R14: somebody who changes a variable and then applies a bad version gets the one before back.</summary>
+    /// <summary>
+    /// R14: if a bad version is applied right after a variable change restarted the instances, the rollback must still find the
+    /// previous version.
+    /// </summary>
     [Fact]
     public void A_version_that_has_just_restarted_has_run_when_it_was_well_before()
     {
@@ -111,7 +114,9 @@ public sealed class ComponentVersionTests
         Assert.Empty(_records.Rows[Tables.ComponentVersions]);
     }
 
-    /// <summary>M13: nodes of the first release know neither the table nor the setting, and must end with the same rows.</summary>
+    /// <summary>
+    /// M13: nodes of the first release know neither the table nor the setting, and must end up with the same rows.
+    /// </summary>
     [Fact]
     public void A_cluster_with_nodes_of_the_first_release_keeps_none_and_goes_on_from_what_it_had()
     {

@@ -4,7 +4,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>R16: a deleted component comes back as it was, until its time is over or somebody ends that.</summary>
+/// <summary>R16: a deleted component can be restored until its retention period expires or it is purged.</summary>
 public sealed class DeletionTests
 {
     private const long HourMs = 3_600_000;
@@ -46,7 +46,7 @@ public sealed class DeletionTests
         Assert.Equal(1, Running.Assignments.Count);
     }
 
-    /// <summary>A node that comes back later knows from that which of its data is meant.</summary>
+    /// <summary>A node that returns later uses that marker to decide which of its data to delete.</summary>
     [Fact]
     public void What_is_purged_is_forgotten_but_for_the_moment_up_to_which_data_is_none()
     {
@@ -66,7 +66,7 @@ public sealed class DeletionTests
         RequireSameOnDisk();
     }
 
-    /// <summary>Clients of 0.3 were told that nothing is deleted.</summary>
+    /// <summary>Clients of version 0.3 were promised that no data is deleted.</summary>
     [Fact]
     public void Who_says_nothing_of_the_data_leaves_it_for_good()
     {
@@ -75,7 +75,10 @@ public sealed class DeletionTests
         Assert.Equal((LeftData.Stays, 0, 0), (Running.Deleted["core"].LeftData, Running.Deleted["core"].EndsMs, Running.EmptyFrom("core")));
     }
 
-    /// <summary>People who come back from a holiday shall find what they deleted before it, also where the machines were off. And a wrong time server must end nothing.</summary>
+    /// <summary>
+    /// An operator who returns from vacation must still find a component deleted before it, even if the machines were off. A
+    /// wrong time server must not expire anything either.
+    /// </summary>
     [Fact]
     public void Its_time_goes_on_only_while_the_cluster_runs()
     {
@@ -90,7 +93,7 @@ public sealed class DeletionTests
         Assert.Equal(WeekMs - HourMs, Running.Deleted["core"].EndsMs - _records.State.TimeMs);
     }
 
-    /// <summary>The first command after a pause may be one that a client repeats.</summary>
+    /// <summary>The first command after downtime may be a client's retry.</summary>
     [Fact]
     public void No_time_passes_with_a_request_that_is_repeated()
     {
@@ -103,7 +106,7 @@ public sealed class DeletionTests
         Assert.Equal(WeekMs, Running.Deleted["core"].EndsMs - _records.State.TimeMs);
     }
 
-    /// <summary>The state may be from before the component came back, and its present data would go.</summary>
+    /// <summary>The recovered state may predate the restore of the component, whose current data would then be deleted.</summary>
     [Fact]
     public void Nothing_ends_by_itself_that_a_recovered_state_has_as_deleted()
     {

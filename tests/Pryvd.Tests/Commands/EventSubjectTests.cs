@@ -4,7 +4,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>O6: events are found by the beginning of what they are about, of variables as of all else.</summary>
+/// <summary>O6: events are matched by a prefix of their subject, for variables as for all other subjects.</summary>
 public sealed class EventSubjectTests
 {
     private static readonly Gen<string> Name = Gen.Elements("a", "ab", "cluster", "var");

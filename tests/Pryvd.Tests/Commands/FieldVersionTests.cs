@@ -7,12 +7,12 @@ using Pryvd.Tests.House;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>M13: the leader knows of each command, field and word which nodes understand it.</summary>
+/// <summary>M13: the leader knows which command version each command, field and enum value requires.</summary>
 public sealed class FieldVersionTests
 {
     private static readonly string Released = Path.Combine(Repository.Root, "tests/Pryvd.Tests/Commands/released-fields.txt");
 
-    /// <summary>A field without a mark would be ignored by older nodes, which then have other rows.</summary>
+    /// <summary>Older nodes would ignore a field without a version annotation, and their rows would diverge.</summary>
     [Fact]
     public void What_a_release_had_stays_and_what_it_did_not_have_is_marked_with_the_present_version()
     {

@@ -3,7 +3,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>Scopes, names, positions and request ids: what is written is read back, and nothing else is accepted.</summary>
+/// <summary>Scopes, names, positions and request ids round-trip through text, and malformed text is rejected.</summary>
 public sealed class FormatTests
 {
     [Theory]

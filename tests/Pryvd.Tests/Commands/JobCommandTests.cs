@@ -7,7 +7,7 @@ using Pryvd.Operations;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>R9, O3: what is recorded of jobs, and what is refused.</summary>
+/// <summary>R9, O3: tests how job commands are recorded or rejected.</summary>
 public sealed class JobCommandTests
 {
     private readonly MemoryRecords _records = MakeRunning.Cluster();
@@ -44,7 +44,7 @@ public sealed class JobCommandTests
         Assert.Equal("not_found", Put(new Job { Id = 7, Kind = "drain", Step = "leave", Subjects = ["node/n2"], Values = Newer.Values }).Code);
     }
 
-    /// <summary>Homes on disks have the numbers of jobs that a state from an older snapshot does not know.</summary>
+    /// <summary>Homes on disk may carry the ids of jobs that a state restored from an older snapshot does not know.</summary>
     [Fact]
     public void A_recovered_state_uses_no_number_again()
     {

@@ -5,7 +5,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>O1, M10: what is recorded of machines that sources list, and what becomes of them.</summary>
+/// <summary>O1, M10: tests how machines listed by discovery sources are recorded and commissioned.</summary>
 public sealed class MachineCommandTests
 {
     private const string Source = """{"file": "/etc/pryvd/machines"}""";

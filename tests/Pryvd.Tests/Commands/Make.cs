@@ -4,7 +4,7 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>Commands and entries as a leader would make them.</summary>
+/// <summary>Builds commands and log entries as a leader would.</summary>
 internal static class Make
 {
     public const long StartMs = 1_800_000_000_000;
@@ -67,7 +67,7 @@ internal static class Make
         return write;
     }
 
-    /// <summary>A variable as one command at an index of that number would have made it.</summary>
+    /// <summary>Creates a variable whose version, log index and time all equal the given number.</summary>
     public static Pryvd.Model.ExtraVar Var(Pryvd.Model.VarName name, string json, int number) => new()
     {
         Name = name,
@@ -104,7 +104,7 @@ internal static class Make
     public static CommandEnvelope Dismiss(string node, string why = "decommissioned") => Envelope(envelope =>
         envelope.DismissNode = new DismissNode { Node = node, Why = why });
 
-    /// <summary>A node whose certificate's serial and key hash follow from one number.</summary>
+    /// <summary>Creates a node record whose certificate serial and key hash are derived from one number.</summary>
     public static NodeRecord Node(string name, string id, string member, byte key) => new()
     {
         Id = id,

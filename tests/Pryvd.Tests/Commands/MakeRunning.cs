@@ -5,7 +5,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>Specs, decisions and statuses as the API, the leader's plan and the agents would make them.</summary>
+/// <summary>Builds specs, decisions and statuses as the API, the planner and the agents would.</summary>
 internal static class MakeRunning
 {
     public static ComponentSpec Spec(string name, int count = 1, params PortSpec[] ports) => new()
@@ -50,7 +50,7 @@ internal static class MakeRunning
     public static CommandEnvelope Decide(params Decision[] decisions) =>
         Make.Envelope(envelope => envelope.Decide = new Decide { Decisions = { decisions } });
 
-    /// <summary>A decision made from the records as they are; given ports count up from 20000 on their node.</summary>
+    /// <summary>Creates a decision based on the current records. Automatic ports are numbered from 20000.</summary>
     public static Decision Decision(MemoryRecords records, string action, string component, int ordinal, string node = "") => Decision(records.State, action, component, ordinal, node);
 
     public static Decision Decision(ClusterState state, string action, string component, int ordinal, string node = "")
@@ -97,7 +97,7 @@ internal static class MakeRunning
     public static CommandEnvelope Grace(string nodeId, long graceMs) =>
         Make.Envelope(envelope => envelope.SetGrace = new SetGrace { NodeId = nodeId, GraceMs = graceMs });
 
-    /// <summary>A cluster of ready nodes n1 to nN, with ids id1 to idN.</summary>
+    /// <summary>Creates a cluster of ready nodes n1 to nN, with ids id1 to idN.</summary>
     public static MemoryRecords Cluster(int nodes = 3)
     {
         var records = new MemoryRecords();
@@ -112,7 +112,7 @@ internal static class MakeRunning
         return records;
     }
 
-    /// <summary>All nodes know the newest command set, and the cluster uses it.</summary>
+    /// <summary>Upgrades all nodes and the cluster to the newest command version.</summary>
     public static MemoryRecords Raised(this MemoryRecords records)
     {
         foreach (var node in records.State.Nodes.Living.ToList())

@@ -7,7 +7,7 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>The rows of a state in a dictionary: what the store does with SQLite, done the dumb way.</summary>
+/// <summary>Keeps the rows of a state in dictionaries, as a simple stand-in for the SQLite store.</summary>
 internal sealed class MemoryRecords : IRecords
 {
     private readonly CommandApplier applier;

@@ -6,7 +6,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>M2, M4, M6, M10, G6: who comes in, who comes back, who goes, and what is remembered.</summary>
+/// <summary>M2, M4, M6, M10, G6: tests how nodes join, rejoin and leave, and what the cluster keeps about them.</summary>
 public sealed class NodeCommandTests
 {
     private readonly MemoryRecords records = new();

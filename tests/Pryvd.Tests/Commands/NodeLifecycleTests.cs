@@ -2,10 +2,10 @@ using Pryvd.Model;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>M6: the table of valid transitions, written out a second time.</summary>
+/// <summary>M6: checks the valid node state transitions against an independently written table.</summary>
 public sealed class NodeLifecycleTests
 {
-    // Rows: from. Columns: to, in the order of NodeState. One x for each valid step.
+    // Rows are the source state and columns the target state, in the order of NodeState. An x marks a valid transition.
     private static readonly string[] Table =
     [
         ". x . . . . . . x", // discovered

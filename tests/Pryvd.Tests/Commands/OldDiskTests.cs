@@ -7,7 +7,10 @@ using Pryvd.Operations;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>M14, H3: a node comes back with an older copy of its disk. Nothing starts on data that is known to be older than what there is elsewhere.</summary>
+/// <summary>
+/// M14, H3: a node returns with an older copy of its disk. No instance starts on data that is known to be older than a copy
+/// elsewhere.
+/// </summary>
 public sealed class OldDiskTests
 {
     private static readonly InstanceId Db = new("db", 0);
@@ -53,7 +56,9 @@ public sealed class OldDiskTests
         }
     }
 
-    /// <summary>A standby of which nothing is known may be newer. One that is older, or was never whole, is no reason to wait.</summary>
+    /// <summary>
+    /// A standby of unknown age may be newer. A standby that is older, or was never complete, is no reason to wait.
+    /// </summary>
     [Theory]
     [InlineData(null, true)]
     [InlineData(0L, false)]
@@ -72,14 +77,14 @@ public sealed class OldDiskTests
         Assert.Equal("ok", _records.Apply(command).Code);
         Assert.Equal(isWaiting, Held(Web).HomeFrom > 0);
 
-        // Once it runs, somebody has decided.
+        // Once the instance is healthy, an operator has made the decision, so the wait is cleared.
         Assert.Equal("ok", _records.Apply(MakeRunning.Status("id1", Held(Web), "data_lost", homeMade: true)).Code);
         Assert.Equal(isWaiting, Held(Web).HomeFrom > 0);
         Assert.Equal("ok", _records.Apply(MakeRunning.Status("id1", Held(Web), "healthy", homeMade: true)).Code);
         Assert.Equal(0, Held(Web).HomeFrom);
     }
 
-    /// <summary>Scaled down and up again, or deleted and brought back.</summary>
+    /// <summary>The component was scaled down and up again, or deleted and restored.</summary>
     [Fact]
     public void What_waits_for_a_person_waits_also_after_it_was_removed_for_a_while()
     {
@@ -98,7 +103,7 @@ public sealed class OldDiskTests
         }
     }
 
-    /// <summary>It was removed before its node came back.</summary>
+    /// <summary>The instance was removed before its node returned.</summary>
     [Fact]
     public void What_was_left_on_an_older_disk_is_no_home_where_a_backup_is_newer()
     {
@@ -111,7 +116,7 @@ public sealed class OldDiskTests
         Assert.Equal(_records.Applied.Value, _records.State.Running.LeftHomes[Web].From);
     }
 
-    /// <summary>The node was copied while a job brought the home there.</summary>
+    /// <summary>The node's disk was copied while a job was moving the home to it.</summary>
     [Theory]
     [InlineData(1_999, true)]
     [InlineData(2_000, false)]
@@ -142,7 +147,7 @@ public sealed class OldDiskTests
         Assert.Null(_records.State.Nodes.Find("n1")!.OldDisk);
     }
 
-    /// <summary>It has no log and no member, so its disk is all that it can speak of.</summary>
+    /// <summary>An observer has no log and no member id, so it can only report the age of its disk.</summary>
     [Fact]
     public void An_observer_says_so_without_a_new_member()
     {
@@ -155,7 +160,9 @@ public sealed class OldDiskTests
         Assert.Equal((true, 7), (_records.State.Nodes.Find("n9")!.Member.IsNone, _records.State.Nodes.Find("n9")!.OldDisk!.Ms));
     }
 
-    /// <summary>Each node counts its starts and hours. People need not hear of it, and no decision is void by it.</summary>
+    /// <summary>
+    /// Each node counts its starts and hours of uptime. An update of these counters creates no event and invalidates no decision.
+    /// </summary>
     [Fact]
     public void An_hour_that_is_counted_is_no_event()
     {

@@ -3,7 +3,9 @@ using Pryvd.Model;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>M6: what an operator wants of a node holds until it is taken back, whatever the node does meanwhile.</summary>
+/// <summary>
+/// M6: a cordon, drain or maintenance stays in effect until the operator undoes it, whatever the node does meanwhile.
+/// </summary>
 public sealed class OperateCommandTests
 {
     private readonly MemoryRecords _records = MakeRunning.Cluster();
@@ -35,7 +37,7 @@ public sealed class OperateCommandTests
         _records.Apply(Make.State("n2", state.Word(), "unreachable"));
         Assert.Equal(state, N2.Returning);
 
-        // Said while it is silent, it holds from when it is heard again.
+        // An action on an unreachable node takes effect when the node reports again.
         Assert.Equal("ok", Operate("restore"));
         Assert.Equal((NodeState.Unreachable, NodeState.Ready), (N2.State, N2.Returning));
         Assert.Equal("ok", Operate(action));

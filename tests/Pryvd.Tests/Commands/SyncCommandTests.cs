@@ -4,7 +4,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>H3: which followers have all that their primary has is replicated, and begins anew with each primary.</summary>
+/// <summary>H3: the set of in-sync followers is part of the replicated state, and is reset for each new primary.</summary>
 public sealed class SyncCommandTests
 {
     private static readonly InstanceId First = new("db", 0);
@@ -40,7 +40,7 @@ public sealed class SyncCommandTests
         Assert.All(new[] { 0, 1, 2 }, copy => Assert.False(Copy(copy).InSync));
     }
 
-    /// <summary>M14: its disk may be an older copy.</summary>
+    /// <summary>M14: the node's disk may be an older copy.</summary>
     [Fact]
     public void A_follower_whose_node_comes_back_as_a_new_member_has_to_show_first_what_it_has()
     {

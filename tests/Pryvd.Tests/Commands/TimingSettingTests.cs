@@ -5,7 +5,9 @@ using Pryvd.Model;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>M2: how often a leader is heard of, set or not; what is taken as a setting is the same in all versions.</summary>
+/// <summary>
+/// M2: tests the heartbeat interval, whether set or defaulted. All versions must accept the same timing settings.
+/// </summary>
 public sealed class TimingSettingTests
 {
     private static readonly Config Thorough = Config.QuickThrowOnFailure.WithMaxTest(2_000);
@@ -15,7 +17,9 @@ public sealed class TimingSettingTests
         from election in Maybe(100, 60_000)
         select (heartbeat, election)).ToArbitrary();
 
-    /// <summary>The rule as the first version had it: unset, a heartbeat was 50 ms and an election timeout 300.</summary>
+    /// <summary>
+    /// Checks the rule of the first version, whose defaults were a heartbeat of 50 ms and an election timeout of 300 ms.
+    /// </summary>
     [Fact]
     public void What_is_taken_is_what_the_first_version_took() => Prop.ForAll(Timings, set =>
         (Of(set).Problem() is null) == ((set.ElectionMs ?? 300) >= 3 * (set.HeartbeatMs ?? 50))).Check(Thorough);
@@ -24,7 +28,7 @@ public sealed class TimingSettingTests
     public void An_unset_heartbeat_is_as_seldom_as_three_fit_an_election_timeout_but_not_below_50_or_above_100_ms() => Prop.ForAll(Timings, set =>
         Of(set).HeartbeatMs == (set.HeartbeatMs ?? ((set.ElectionMs ?? 300) switch { < 150 => 50, >= 300 => 100, var election => election / 3 }))).Check(Thorough);
 
-    /// <summary>Unset, close to where the rules change, or anything.</summary>
+    /// <summary>Generates null, a value near the thresholds of the rules, or any value in the range.</summary>
     private static Gen<int?> Maybe(int least, int most) => Gen.OneOf(
         Gen.Constant((int?)null),
         Gen.Choose(least, Math.Min(most, 400)).Select(ms => (int?)ms),

@@ -3,7 +3,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>R5, R10, O4: steps of updates, those that a leader decides and those that people ask for.</summary>
+/// <summary>
+/// R5, R10, O4: tests the steps of an update, both those that the leader decides and those that an operator requests.
+/// </summary>
 public sealed class UpdateStepTests
 {
     private readonly MemoryRecords _records = MakeRunning.Cluster().Raised();
@@ -23,7 +25,7 @@ public sealed class UpdateStepTests
         Assert.Equal((VersionFate.Failed, "core/0 is in a crash loop"), (Kept(2).Fate, Kept(2).Reason));
         Assert.Equal(("component.rolled_back", "version 2 failed: core/0 is in a crash loop"), (_records.LastEvent.Kind, _records.LastEvent.Cause));
 
-        // It does not go back in turn.
+        // A rollback cannot itself be rolled back.
         Assert.Single(Step("roll_back", "again", to: 2).Refused);
         Assert.Empty(Step("finish", "all is well").Refused);
         Assert.Equal((UpdateStage.None, 2L, VersionFate.Ran), (Core.Update.Stage, Core.Update.Failed, Kept(3).Fate));
@@ -82,7 +84,7 @@ public sealed class UpdateStepTests
         Assert.Equal(1, _records.State.Running.Versions.LastThatRan(Core)?.Version);
     }
 
-    /// <summary>R14: the part that stays as it is runs on, also through a way back.</summary>
+    /// <summary>R14: an unchanged part keeps running, even during a rollback.</summary>
     [Fact]
     public void An_update_names_the_parts_that_it_leaves_alone()
     {
@@ -99,7 +101,7 @@ public sealed class UpdateStepTests
         Assert.Equal((4, 4), UpdatedTo(Project("/bin/newer", "/bin/db17")));
     }
 
-    /// <summary>R14: one instance runs the hook, and what comes back has run it before.</summary>
+    /// <summary>R14: only one instance runs the hook, and a rollback does not run it again.</summary>
     [Fact]
     public void The_hook_of_a_version_runs_on_its_first_instance_and_once()
     {
@@ -128,7 +130,7 @@ public sealed class UpdateStepTests
         return (_records.Assigned("core", 0).RunVersionOf("web"), _records.Assigned("core", 0).RunVersionOf("db"));
     }
 
-    /// <summary>What is on disk says the same as what is in memory, also of what only some components have.</summary>
+    /// <summary>The stored row must match the state in memory, including the fields that only some components have.</summary>
     [Fact]
     public void All_of_it_is_read_from_disk_as_it_was()
     {

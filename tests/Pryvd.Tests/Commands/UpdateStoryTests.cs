@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>R5: what the cluster tells of updates and restarts.</summary>
+/// <summary>R5: tests how the cluster describes updates and restarts.</summary>
 public sealed class UpdateStoryTests
 {
     [Fact]

@@ -5,7 +5,7 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>S2: the table of users.</summary>
+/// <summary>S2: tests the commands that change the table of users.</summary>
 public sealed class UserCommandTests
 {
     private readonly MemoryRecords _records = MakeRunning.Cluster(1).Raised();
@@ -85,7 +85,7 @@ public sealed class UserCommandTests
         Assert.Equal((0, 0), (_records.State.UserReplicas.Count, _records.Rows[Tables.UserReplicas].Count));
     }
 
-    /// <summary>S9: a copy of an instance that comes back may have them.</summary>
+    /// <summary>S9: an older copy of the instance may return and still have the user's data.</summary>
     [Fact]
     public void S9_who_was_removed_or_moved_away_is_remembered_where_they_lived()
     {
@@ -99,14 +99,14 @@ public sealed class UserCommandTests
         Assert.Equal(["core/0 ana True", "core/1 ana True"], former.Select(user => $"{user.Instance} {user.Name} {user.IsDue}"));
         _records.Apply(Make.Envelope(envelope => envelope.RemoveUsers = new RemoveUsers { Former = { FormerUserRow.Key(former[1]) }, FormerBeforeMs = 7 }));
 
-        // An older copy that comes back after that is not trusted, though nobody knows any more who it was.
+        // An older copy that returns later is still not trusted, although the user's name is no longer stored.
         Assert.Equal([FormerUserRow.Key(former[0]), "core/1/~"], _records.Rows[Tables.FormerUsers].Keys);
         var unnamed = FormerUserRow.Read("core/1/~", System.Text.Encoding.UTF8.GetString(_records.Rows[Tables.FormerUsers]["core/1/~"]));
         Assert.Equal((former[1].Instance, former[1].Left, 7, true, true), (unnamed.Instance, unnamed.Left, unnamed.TimeMs, unnamed.IsDue, unnamed.IsUnnamed));
         Assert.All(former, user => Assert.True(string.CompareOrdinal(user.Left, FormerUserRow.Position(_records.State.Cluster!.Epoch, _records.Applied)) < 0));
     }
 
-    /// <summary>S9: the name is somebody else's then, also after a move.</summary>
+    /// <summary>S9: a reused name belongs to a different user, and the position that shows this survives a move.</summary>
     [Fact]
     public void S9_a_name_that_is_given_anew_says_since_when()
     {
@@ -125,7 +125,7 @@ public sealed class UserCommandTests
         Assert.Equal((1, second.Given), (_records.FindUser("core", "ana")!.Home, _records.FindUser("core", "ana")!.Given));
     }
 
-    /// <summary>A million users take thousands of events, not a million, and none is cut.</summary>
+    /// <summary>A million users need thousands of events, not a million, and no event is truncated.</summary>
     [Fact]
     public void Events_name_all_users_of_a_command()
     {

@@ -2,7 +2,7 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>S2: names of users are people's text, and no two look the same.</summary>
+/// <summary>S2: user names may be written in any script, and no two names may look the same.</summary>
 public sealed class UserNameTests
 {
     [Theory]

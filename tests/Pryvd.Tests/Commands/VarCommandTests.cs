@@ -6,7 +6,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>Extra-vars: what is refused, what is masked, what is kept, what wins.</summary>
+/// <summary>Tests validation, masking, history and scope precedence of variables.</summary>
 public sealed class VarCommandTests
 {
     private readonly MemoryRecords records = new();

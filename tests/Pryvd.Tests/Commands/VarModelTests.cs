@@ -7,12 +7,15 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>Invariant 5 and extra-vars: random sequences against a model that a child could check.</summary>
+/// <summary>Invariant 5: checks random sequences of variable commands against a trivially simple model.</summary>
 public sealed class VarModelTests
 {
     private static readonly string[] Scopes = ["cluster", "group/g", "node/n1", "component/c"];
 
-    /// <summary>What, which variable, which condition, which request: small numbers, so that they meet often, and shrink.</summary>
+    /// <summary>
+    /// Each step is four numbers: action, variable, condition and request id. The numbers are small so that they collide often
+    /// and shrink well.
+    /// </summary>
     private static readonly Arbitrary<byte[][]> Steps = Gen.Choose(0, 11).Select(number => (byte)number).ArrayOf(4).ArrayOf().ToArbitrary();
 
     [Fact]

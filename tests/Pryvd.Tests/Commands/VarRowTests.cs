@@ -8,12 +8,12 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>M2, M3: what a start reads of many rows at once is what was written one by one.</summary>
+/// <summary>M2, M3: the bulk reader used at startup returns exactly the rows that were written one by one.</summary>
 public sealed class VarRowTests
 {
     private static readonly string[] Scopes = ["cluster", "group/g", "node/n1", "node/n2", "component/c"];
 
-    /// <summary>Values that hold what the row holds around them.</summary>
+    /// <summary>Values that look like the fields of the row that contains them.</summary>
     private static readonly string[] LikeFields =
     [
         """{"deleted":true,"sealed":"AAAA","json":1,"version":2}""", """{"sealed":"","version":1}""", """["sealed","version"]""",

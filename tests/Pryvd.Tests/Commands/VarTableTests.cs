@@ -4,7 +4,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Tests.Commands;
 
-/// <summary>M2: the table of variables is what a sorted dictionary would be, whatever follows a start.</summary>
+/// <summary>M2: the variable table behaves like a sorted dictionary, after a bulk load and any later changes.</summary>
 public sealed class VarTableTests
 {
     private static readonly VarScope[] Scopes = [VarScope.Cluster, VarScope.OfNode("n1"), VarScope.OfNode("n2"), VarScope.OfComponent("c")];
@@ -35,7 +35,7 @@ public sealed class VarTableTests
         RequireSame(model, table, inDepth: false);
         foreach (var item in history.Later)
         {
-            // A remembered deletion is forgotten the second time.
+            // Deleting an entry that is already marked as deleted removes it.
             if (item.Deleted && model.TryGetValue(item.Name, out var old) && old.Deleted)
             {
                 model.Remove(item.Name);

@@ -54,7 +54,7 @@ public sealed class DevFolderTests : IDisposable
         Assert.False(Directory.Exists(_folder.In("n1")));
     }
 
-    /// <summary>The instances that run there, and with --reset their data, would be gone.</summary>
+    /// <summary>A second start would otherwise stop the running instances and, with --reset, delete their data.</summary>
     [Fact]
     public async Task A_second_start_beside_one_that_runs_is_refused_and_changes_nothing()
     {
@@ -65,7 +65,7 @@ public sealed class DevFolderTests : IDisposable
             var run = await CliRun.Of(null, "dev", "--data-dir", folder.Path, "--reset");
 
             Assert.Equal(ExitCode.Conflict, run.ExitCode);
-            Assert.Contains($"runs with the data in {folder.Path}, as process {Environment.ProcessId}", run.Error.ToString(), StringComparison.Ordinal);
+            Assert.Contains($"is running with the data in {folder.Path}, as process {Environment.ProcessId}", run.Error.ToString(), StringComparison.Ordinal);
             Assert.True(Directory.Exists(folder.In("n1")));
         }
 

@@ -5,7 +5,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Tests.Discovery;
 
-/// <summary>O1: what a source ceases to list is marked, and nothing is lost because it is silent.</summary>
+/// <summary>O1: a machine that a source no longer lists is marked as missing, and a failing source loses no machines.</summary>
 public sealed class InventoryTests
 {
     private const long Now = 1_800_000_000_000;

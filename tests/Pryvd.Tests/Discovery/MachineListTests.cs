@@ -6,7 +6,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Tests.Discovery;
 
-/// <summary>O1: lists of machines as people and programs write them.</summary>
+/// <summary>O1: tests parsing of machine lists, both handwritten and generated.</summary>
 public sealed class MachineListTests
 {
     private const string Plain = "# racks 1 and 2\nn1 10.0.0.1 disk=ssd rack=r1\n\n  n2\t10.0.0.2   # spare\nn3 rack=r2=b\nn4\n";
@@ -48,8 +48,8 @@ public sealed class MachineListTests
     [InlineData("n1 10.0.0.1 =x\nn2", "line 1 has '=x'")]
     [InlineData("n2\nn/1", "line 2: 'n/1' is no name")]
     [InlineData("n2\nn2 10.0.0.9", "n2 is listed twice")]
-    [InlineData("""["n2", {"address": "10.0.0.1"}]""", "entry 2 is no machine")]
-    [InlineData("""["n2", {"name": "n1", "tags": {"a": {}}}]""", "entry 2 is no machine")]
+    [InlineData("""["n2", {"address": "10.0.0.1"}]""", "entry 2 is not a valid machine")]
+    [InlineData("""["n2", {"name": "n1", "tags": {"a": {}}}]""", "entry 2 is not a valid machine")]
     public void What_is_wrong_is_named_and_the_rest_is_taken(string text, string problem)
     {
         var listing = Read(text);

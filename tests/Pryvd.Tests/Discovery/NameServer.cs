@@ -5,7 +5,7 @@ using System.Text;
 
 namespace Pryvd.Tests.Discovery;
 
-/// <summary>A name server on a loopback port that knows SRV records of one name. It says of any other that it does not exist.</summary>
+/// <summary>A DNS server on a loopback port that has SRV records for one name and answers NXDOMAIN for all others.</summary>
 internal sealed class NameServer : IDisposable
 {
     private const int Header = 12;
@@ -43,7 +43,9 @@ internal sealed class NameServer : IDisposable
         }
     }
 
-    /// <summary>RFC 1035, 4.1: the header and the question again, then the records (RFC 2782).</summary>
+    /// <summary>
+    /// Builds the reply: the header and question of the query (RFC 1035, 4.1), followed by the SRV records (RFC 2782).
+    /// </summary>
     private byte[] Answer(byte[] query)
     {
         var isKnown = query.AsSpan(Header).StartsWith(_name);

@@ -5,7 +5,9 @@ using Pryvd.Model;
 
 namespace Pryvd.Tests.Discovery;
 
-/// <summary>O1: each source has its interval, next = now + interval, and nothing due is a no-op.</summary>
+/// <summary>
+/// O1: each source is polled at its own interval, counted from its last poll. Nothing happens when no source is due.
+/// </summary>
 public sealed class ScheduleTests
 {
     [Fact]

@@ -5,7 +5,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Tests.Discovery;
 
-/// <summary>O1: the settings of sources, checked when they are set.</summary>
+/// <summary>O1: the settings of a discovery source are validated when they are set.</summary>
 public sealed class SourceJsonTests
 {
     [Theory]
@@ -72,12 +72,18 @@ public sealed class SourceJsonTests
     public void A_rule_fits_by_name_and_tag(string name, string tag, string machine, bool fits) =>
         Assert.Equal(fits, new CommissionRule(name, tag, "", TagSet.Empty).Fits(new Machine(machine, "", TagSet.From([KeyValuePair.Create("role", "web")]))));
 
-    /// <summary>JSON out of the words that a source has, mostly at the wrong places.</summary>
+    /// <summary>Generates random JSON from the keys and values of a source, mostly in the wrong positions.</summary>
     private static string Value(Random random, int depth)
     {
         string[] words = ["file", "http", "dns", "command", "server", "every", "commission", "name", "tag", "group", "tags", "/etc/x", "http://x", "1m", "x.y", "*", ""];
         string Word() => JsonSerializer.Serialize(words[random.Next(words.Length)]);
-        return (depth > 3 ? 0 : depth == 0 ? 3 : random.Next(4)) switch
+        var kind = depth switch
+        {
+            > 3 => 0,
+            0 => 3,
+            _ => random.Next(4),
+        };
+        return kind switch
         {
             0 => Word(),
             1 => random.Next(2) == 0 ? "null" : "7",

@@ -8,7 +8,9 @@ using Pryvd.Tests.Agent.Drivers;
 
 namespace Pryvd.Tests.Discovery;
 
-/// <summary>O1: each kind of source against the real thing on this machine, well and broken.</summary>
+/// <summary>
+/// O1: tests each kind of source against a real file, server or command on this machine, both working and broken.
+/// </summary>
 public sealed class SourcesTests : IAsyncLifetime
 {
     private const string Machines = "n1 10.0.0.1 disk=ssd\nn2\n";
@@ -79,8 +81,8 @@ public sealed class SourcesTests : IAsyncLifetime
         Assert.Equal([("n1", "n1.example.test:7412"), ("n2", "n2.example.test:7411")], found.Machines.Select(machine => (machine.Name, machine.Address)));
         Assert.Equal("", found.Problem);
         Assert.NotEmpty((await AskDns("_other._tcp.example.test", server.Address)).Problem);
-        Assert.Contains("cannot be a name", (await AskDns(new string('a', 64) + ".test", server.Address)).Problem, StringComparison.Ordinal);
-        Assert.Contains("is no name server", (await AskDns("_pryvd._tcp.example.test", "ns1")).Problem, StringComparison.Ordinal);
+        Assert.Contains("is not a valid DNS name", (await AskDns(new string('a', 64) + ".test", server.Address)).Problem, StringComparison.Ordinal);
+        Assert.Contains("is not a valid name server", (await AskDns("_pryvd._tcp.example.test", "ns1")).Problem, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -99,7 +101,7 @@ public sealed class SourcesTests : IAsyncLifetime
 
     [Theory]
     [InlineData("echo n1; echo n2 10.0.0.2", "", "n1,n2")]
-    [InlineData("echo n1; exit 3", "ended with exit code 3", "")]
+    [InlineData("echo n1; exit 3", "exited with code 3", "")]
     [InlineData("echo n1; exec sleep 100", "was killed", "")]
     [InlineData("yes machine", "listed twice", "machine")]
     public async Task A_command_prints_them(string script, string problem, string names)

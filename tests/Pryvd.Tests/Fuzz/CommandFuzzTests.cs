@@ -6,7 +6,9 @@ using Pryvd.Tests.Store;
 
 namespace Pryvd.Tests.Fuzz;
 
-/// <summary>Invariant 4: whatever bytes a log entry holds, every node makes the same of them, and none of them ends a node.</summary>
+/// <summary>
+/// Invariant 4: every node applies a log entry in the same way, whatever bytes it contains, and no entry crashes a node.
+/// </summary>
 [Trait("Category", "Fuzz")]
 public sealed class CommandFuzzTests
 {
@@ -32,7 +34,9 @@ public sealed class CommandFuzzTests
         Assert.Equal(one.Digest, one.RecomputeDigest());
     });
 
-    /// <summary>Also of what parses: fields of one command in the envelope of another, at extremes.</summary>
+    /// <summary>
+    /// Mutates an entry. If the result still parses, it may mix the fields of different commands and gets extreme values.
+    /// </summary>
     private static Entry Garbled(Entry entry, Random random)
     {
         var bytes = Mutated.Of(entry.Data.ToArray(), random);
@@ -50,7 +54,7 @@ public sealed class CommandFuzzTests
         }
         catch (InvalidProtocolBufferException)
         {
-            // No command at all; that must be borne as well.
+            // The bytes are not a command at all. The store must tolerate that too.
         }
 
         return Make.Raw(entry.Index.Value, bytes) with { Kind = entry.Kind };

@@ -4,7 +4,9 @@ using Xunit.Sdk;
 
 namespace Pryvd.Tests.Fuzz;
 
-/// <summary>How long to fuzz: a fixed number of seeds, or as many as FUZZ_SECONDS have room for, or the one that FUZZ_SEED names.</summary>
+/// <summary>
+/// Runs a fuzz test with a fixed number of seeds, with as many as fit into FUZZ_SECONDS, or with only the seed in FUZZ_SEED.
+/// </summary>
 internal static class FuzzRuns
 {
     public static async Task EachAsync(int seeds, Func<Random, Task> run)

@@ -9,7 +9,10 @@ using Member = Pryv.Consensus.Membership.Member;
 
 namespace Pryvd.Tests.Fuzz;
 
-/// <summary>G6, invariant 1: a member with a valid certificate that sends nonsense over the peer port, over a link of the real service, ends nobody.</summary>
+/// <summary>
+/// G6, invariant 1: a member with a valid certificate that sends garbage over a real link to the peer port does not crash the
+/// node.
+/// </summary>
 [Trait("Category", "Fuzz")]
 public sealed class HostileMemberTests
 {
@@ -36,7 +39,9 @@ public sealed class HostileMemberTests
         }
     }
 
-    /// <summary>A leader of one voter, and a learner that nobody but the test speaks for, under the certificate of the node.</summary>
+    /// <summary>
+    /// Starts a single-voter leader and adds a learner that the test impersonates, using the node's certificate.
+    /// </summary>
     private static async Task<TestNode> WithHostileMemberAsync()
     {
         var node = await TestNode.InitAsync();
@@ -57,7 +62,10 @@ public sealed class HostileMemberTests
         return false;
     }
 
-    /// <summary>A second leader in a term, or an acknowledgement of what was never sent, stops a member by design (DESIGN.md of the consensus); nothing else may.</summary>
+    /// <summary>
+    /// A second leader in a term, or an acknowledgement of something that was never sent, stops a member by design (DESIGN.md of
+    /// the consensus library). Nothing else may stop it.
+    /// </summary>
     private static async Task AttackAsync(TestNode node, Random random)
     {
         var session = (MemberSession)node.Session;
@@ -69,7 +77,7 @@ public sealed class HostileMemberTests
         }
     }
 
-    /// <summary>A few messages over one link; what was sent, for people.</summary>
+    /// <summary>Sends a few messages over one link and returns them for the failure message.</summary>
     private static async Task<IReadOnlyList<Message>> SendAsync(MemberSession session, string address, Random random)
     {
         var messages = Enumerable.Range(0, random.Next(1, 6)).Select(_ => HostileMessages.Next(random, Hostile, session)).ToList();
@@ -77,7 +85,7 @@ public sealed class HostileMemberTests
         Assert.Equal(0, (await link.AnswerAsync()).Status);
         await link.SendAsync(messages.Select(m => Bytes(m, random)));
 
-        // Refused at one of them, or taken to the last.
+        // The node either rejects one of the messages or accepts them all.
         await link.FinishAsync();
         await session.ReadIndexAsync();
         return messages;

@@ -4,7 +4,7 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Tests.Fuzz;
 
-/// <summary>Messages of every kind with terms, indexes and contents that no honest member sends.</summary>
+/// <summary>Generates messages of every kind, with terms, indexes and contents that no correct member would send.</summary>
 internal static class HostileMessages
 {
     public static Message Next(Random random, MemberId from, MemberSession session)
@@ -52,7 +52,7 @@ internal static class HostileMessages
         return data;
     }
 
-    /// <summary>Terms of the future are legal; they cost an election.</summary>
+    /// <summary>Higher terms are legal and only cause an election.</summary>
     private static Term TermOf(Random random, Term now) => new(Math.Max(0, now.Value + random.Next(-2, 3)));
 
     private static LogPosition Position(Random random, MemberSession session) => new(Index(random, session), TermOf(random, session.Term));

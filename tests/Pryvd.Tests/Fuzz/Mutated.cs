@@ -1,6 +1,6 @@
 namespace Pryvd.Tests.Fuzz;
 
-/// <summary>Bytes as they come out of a bad disk or a bad hand.</summary>
+/// <summary>Corrupts bytes at random, as a failing disk or an attacker would.</summary>
 internal static class Mutated
 {
     public static byte[] Of(byte[] whole, Random random)

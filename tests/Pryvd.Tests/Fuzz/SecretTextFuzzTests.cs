@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Pryvd.Tests.Fuzz;
 
-/// <summary>G6: a token or recovery key that was changed in any way is what it was, or is refused with what is wrong with it.</summary>
+/// <summary>G6: a modified token or recovery key either parses to the original value or is rejected with a reason.</summary>
 [Trait("Category", "Fuzz")]
 public sealed class SecretTextFuzzTests
 {

@@ -4,7 +4,9 @@ using Pryvd.Tests.Store;
 
 namespace Pryvd.Tests.Fuzz;
 
-/// <summary>Invariant 3: a snapshot is what it was written as, or refused, and what is refused has changed nothing.</summary>
+/// <summary>
+/// Invariant 3: a snapshot either yields the state that was written or is rejected, and a rejected snapshot changes nothing.
+/// </summary>
 [Trait("Category", "Fuzz")]
 public sealed class SnapshotFuzzTests : IDisposable
 {
@@ -25,7 +27,7 @@ public sealed class SnapshotFuzzTests : IDisposable
         await FuzzRuns.EachAsync(300, random => Judge(store, Mutated.Of(whole, random)));
     }
 
-    /// <summary>A file that SQLite finds in order, and which is no state all the same.</summary>
+    /// <summary>The file is a valid SQLite database but not a valid state.</summary>
     [Fact]
     public async Task A_snapshot_with_any_row_or_table_changed_is_refused_unless_the_state_is_the_same()
     {
@@ -115,7 +117,7 @@ public sealed class SnapshotFuzzTests : IDisposable
         }
         catch (SqliteException)
         {
-            // The schema itself forbids it, so the snapshot stays as it was.
+            // The schema forbids the change, so the snapshot stays unchanged.
         }
     }
 }

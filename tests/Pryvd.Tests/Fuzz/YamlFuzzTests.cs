@@ -7,7 +7,7 @@ using Pryvd.Specs;
 
 namespace Pryvd.Tests.Fuzz;
 
-/// <summary>A configuration, a file of variables or of components is read, or what is wrong with it is said.</summary>
+/// <summary>Any configuration, variable file or component file is either parsed or rejected with an error message.</summary>
 [Trait("Category", "Fuzz")]
 public sealed class YamlFuzzTests
 {
@@ -34,7 +34,7 @@ public sealed class YamlFuzzTests
         Assert.True(thrown is null or CliException, $"{thrown}");
     });
 
-    /// <summary>Half of the texts begin as a good file, so that what is behind the parser is reached.</summary>
+    /// <summary>Half of the inputs are mutations of a valid file, so that the code behind the parser is reached.</summary>
     [Fact]
     public Task Any_component_file_is_read_or_its_faults_are_told() => FuzzRuns.EachAsync(3000, random =>
     {

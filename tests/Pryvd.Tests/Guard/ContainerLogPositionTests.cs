@@ -3,7 +3,10 @@ using Pryvd.Guard.Containers;
 
 namespace Pryvd.Tests.Guard;
 
-/// <summary>Each line that a container writes is copied once, also by the next guard, whatever its engine says of times.</summary>
+/// <summary>
+/// Each line that a container writes is copied exactly once, even across guard restarts and whatever timestamp precision the
+/// engine has.
+/// </summary>
 public sealed class ContainerLogPositionTests : IDisposable
 {
     private readonly string _path = Path.GetTempFileName();

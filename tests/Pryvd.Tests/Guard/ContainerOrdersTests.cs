@@ -6,7 +6,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Guard;
 
-/// <summary>What an engine is asked for.</summary>
+/// <summary>Tests the JSON requests that the guard sends to a container engine.</summary>
 public sealed class ContainerOrdersTests
 {
     [Fact]

@@ -3,7 +3,7 @@ using Pryvd.Guard;
 
 namespace Pryvd.Tests.Guard;
 
-/// <summary>H4: a guard that ends, in whatever way, takes with it what may run only under one.</summary>
+/// <summary>H4: however a guard exits, the leased processes that it supervises are killed.</summary>
 public sealed class DeathWatchTests
 {
     [Fact]
@@ -11,7 +11,7 @@ public sealed class DeathWatchTests
     {
         using var leased = Process.Start(new ProcessStartInfo("setsid", ["sh", "-c", "echo; exec sleep 1000"]) { RedirectStandardOutput = true })!;
 
-        // Before its first line it may still be in the group of this test.
+        // Until it prints its first line, the process may still be in the process group of this test.
         await leased.StandardOutput.ReadLineAsync();
         using (var watch = new DeathWatch())
         {
@@ -21,7 +21,7 @@ public sealed class DeathWatchTests
 
         try
         {
-            // Not awaited: a test machine may have no thread for the continuation while other tests wait.
+            // Wait synchronously, because the thread pool may have no thread for a continuation while other tests block.
             Assert.True(leased.WaitForExit(TimeSpan.FromMinutes(1)), "the leased program runs on without a guard");
         }
         finally

@@ -4,7 +4,7 @@ using Pryvd.Guard.Containers;
 
 namespace Pryvd.Tests.Guard;
 
-/// <summary>What podman 4.3 answers about containers whose programs end at that moment.</summary>
+/// <summary>Tests the error that podman 4.3 returns for a container whose process exits during the request.</summary>
 public sealed class EngineTests : IDisposable
 {
     private const string Ending = """{"cause":"no such process","message":"read /proc/26171/cgroup: no such process","response":500}""";

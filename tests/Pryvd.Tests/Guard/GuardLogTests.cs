@@ -5,7 +5,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Guard;
 
-/// <summary>Invariants 7 and 10: the guard's log never holds up the guard.</summary>
+/// <summary>Invariants 7 and 10: writing its log never blocks the guard.</summary>
 public sealed class GuardLogTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -14,7 +14,7 @@ public sealed class GuardLogTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    /// <summary>Opening a pipe that nobody reads hangs, as a disk may.</summary>
+    /// <summary>Opening a pipe without a reader blocks, which simulates a hanging disk.</summary>
     [Fact]
     public void Groups_are_killed_at_their_deadlines_while_the_log_hangs()
     {
@@ -34,7 +34,7 @@ public sealed class GuardLogTests : IDisposable
         }
 
         using var read = new StreamReader(_folder.In("log"));
-        Assert.True(SpinWait.SpinUntil(() => read.ReadLine()?.EndsWith("lines are missing here: the disk took none for too long", StringComparison.Ordinal) ?? false, Patience));
+        Assert.True(SpinWait.SpinUntil(() => read.ReadLine()?.EndsWith("lines are missing here: the disk was blocked for too long", StringComparison.Ordinal) ?? false, Patience));
     }
 
     [Fact]
@@ -59,10 +59,10 @@ public sealed class GuardLogTests : IDisposable
         }
 
         var text = File.ReadAllText(_folder.In("log"));
-        Assert.Contains("counting files failed, and the guard goes on: System.IO.IOException: Too many open files", text, StringComparison.Ordinal);
+        Assert.Contains("counting files failed; the guard continues: System.IO.IOException: Too many open files", text, StringComparison.Ordinal);
         Assert.EndsWith("next\n", text, StringComparison.Ordinal);
     }
 
-    /// <summary>The leader of a group of its own.</summary>
+    /// <summary>Starts a sleeping process that leads its own process group.</summary>
     private static Process Sleeper() => Process.Start("/usr/bin/setsid", ["--wait", "/bin/sleep", "1000"]);
 }

@@ -3,7 +3,7 @@ using Pryvd.Tests.Store;
 
 namespace Pryvd.Tests.Guard;
 
-/// <summary>V3: what instances write is kept, whatever happens to the file.</summary>
+/// <summary>V3: the output of an instance is kept even if its log file is deleted.</summary>
 public sealed class InstanceLogTests
 {
     [Fact]

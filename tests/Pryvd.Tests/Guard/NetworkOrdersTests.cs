@@ -3,7 +3,7 @@ using Pryvd.Guard.Containers;
 
 namespace Pryvd.Tests.Guard;
 
-/// <summary>R11: a database that shall call itself at 127.0.0.1, as those of several products do at their first start, does so.</summary>
+/// <summary>R11: a database can resolve its own name to 127.0.0.1, which several products require at their first start.</summary>
 public sealed class NetworkOrdersTests
 {
     [Fact]

@@ -4,7 +4,7 @@ using Pryvd.Tests.Agent.Drivers;
 
 namespace Pryvd.Tests.Guard;
 
-/// <summary>A signal that tells of changed files must not end the program.</summary>
+/// <summary>The signal that announces changed files must not terminate the process.</summary>
 public sealed class ProcessTableTests
 {
     private const int User = 10;

@@ -3,7 +3,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Guard;
 
-/// <summary>R7: a program that cannot run is a clear error, before its start.</summary>
+/// <summary>R7: a program that cannot run is reported with a clear error before it is started.</summary>
 public sealed class ProgramCheckTests : IDisposable
 {
     private const int MachineAt = 18;
@@ -23,7 +23,7 @@ public sealed class ProgramCheckTests : IDisposable
         var program = File.ReadAllBytes("/bin/sh");
         program[MachineAt] = OfNobody;
 
-        Assert.Contains("no program for this machine", FaultOf(program), StringComparison.Ordinal);
+        Assert.Contains("not an executable for this machine", FaultOf(program), StringComparison.Ordinal);
     }
 
     [Theory]

@@ -2,7 +2,7 @@ using Pryvd.Health;
 
 namespace Pryvd.Tests.Health;
 
-/// <summary>Invariant 12: a clock that was wrong does no harm once it is right.</summary>
+/// <summary>Invariant 12: a wrong clock has no lasting effect once it is corrected.</summary>
 public sealed class ClusterTimeTests
 {
     private const long Day = 24 * Hour;
@@ -86,7 +86,9 @@ public sealed class ClusterTimeTests
         Assert.Equal(Start, After(0));
     }
 
-    /// <summary>The cluster's time after so long, with clocks that are so far off.</summary>
+    /// <summary>
+    /// Advances time by the given duration, with node clocks at the given offsets, and returns the cluster time.
+    /// </summary>
     private long After(long passedMs, params long[] offMs)
     {
         _passed += passedMs;

@@ -3,7 +3,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Tests.Health;
 
-/// <summary>M14: a disk that fills up is seen before it is full.</summary>
+/// <summary>M14: a disk that is filling up is detected before it is full.</summary>
 public sealed class DiskRoomTests
 {
     private const long Gibibyte = 1L << 30;
@@ -34,7 +34,7 @@ public sealed class DiskRoomTests
         }
 
         Assert.Equal(340, room.FullIn!.Value.TotalMinutes, 1.0);
-        Assert.Contains("at the present pace it is full in 5 h. Most of it: db/0 50 GiB.", room.Trouble("n4", "db/0 50 GiB")!.Text, StringComparison.Ordinal);
+        Assert.Contains("at the current rate it is full in 5 h. Most of it: db/0 50 GiB.", room.Trouble("n4", "db/0 50 GiB")!.Text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -4,7 +4,7 @@ using Pryvd.Tests.Planning;
 
 namespace Pryvd.Tests.Health;
 
-/// <summary>H2, H6, O2: who is called silent, when, and when nobody is.</summary>
+/// <summary>H2, H6, O2: tests when a node is marked unreachable or dead, and when failure detection pauses.</summary>
 public sealed class JudgeTests
 {
     private static readonly HealthTiming Timing = HealthTiming.Of(TimeSpan.FromSeconds(5));
@@ -54,7 +54,7 @@ public sealed class JudgeTests
         var judged = At(Cluster(nodes, silent), 6);
 
         Assert.Equal(verdicts, judged.Verdicts.Count);
-        Assert.Equal(verdicts == 0, judged.Paused?.Contains("fell silent at once", StringComparison.Ordinal) ?? false);
+        Assert.Equal(verdicts == 0, judged.Paused?.Contains("stopped reporting at once", StringComparison.Ordinal) ?? false);
     }
 
     [Fact]
@@ -152,7 +152,9 @@ public sealed class JudgeTests
     private static ClusterView Heard(ClusterView view, TimeSpan now) =>
         new[] { "id-n0", "id-n2" }.Aggregate(view, (seen, node) => seen.Observe(Report(new NodeId(node), 0) with { Sequence = 1_000 }, now));
 
-    /// <summary>n0 leads and is silent only when all are; n1 and on are silent first.</summary>
+    /// <summary>
+    /// Creates a cluster led by n0. The unresponsive nodes are counted from n1, so n0 is unresponsive only if all nodes are.
+    /// </summary>
     private static PlanWorld Cluster(int nodes, int silent)
     {
         var world = new PlanWorld();

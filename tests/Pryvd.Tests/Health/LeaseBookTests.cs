@@ -8,7 +8,7 @@ using Pryvd.Tests.Planning;
 
 namespace Pryvd.Tests.Health;
 
-/// <summary>H4, invariant 7: the leader's book of leases.</summary>
+/// <summary>H4, invariant 7: tests the leader's lease table.</summary>
 public sealed class LeaseBookTests
 {
     private static readonly HealthTiming Timing = HealthTiming.Of(TimeSpan.FromSeconds(5));
@@ -39,7 +39,7 @@ public sealed class LeaseBookTests
     [Fact]
     public void A_lease_ends_when_the_slowest_holder_has_counted_to_its_end() => Prop.ForAll(Gen.Choose(0, 200).ToArbitrary(), Gen.Choose(0, 200).ToArbitrary(), (leaderDrift, holderDrift) =>
     {
-        // Off by up to a tenth each way; the report takes no time, which is the worst case.
+        // Each clock drifts by up to 10 % in either direction. The report arrives instantly, which is the worst case.
         var (leader, holder) = (0.9 + (leaderDrift * 0.001), 0.9 + (holderDrift * 0.001));
         var book = LeaseBook.Begin(TimeSpan.Zero).Grant(Report.Claims[0], Report, TimeSpan.Zero, Timing.LeaseTtl);
         var realEnd = Timing.LeaseTtl / holder;

@@ -6,7 +6,7 @@ using Pryvd.Tests.Planning;
 
 namespace Pryvd.Tests.Health;
 
-/// <summary>M10: which dead nodes are retired, and which never are.</summary>
+/// <summary>M10: tests which dead nodes are retired automatically and which never are.</summary>
 public sealed class RetirementTests
 {
     [Theory]
@@ -27,7 +27,7 @@ public sealed class RetirementTests
 
     [Fact]
     public void A_node_that_votes_is_kept_because_no_other_could_take_its_place() =>
-        Assert.Contains("it votes", Retirement.Obstacle(Cluster(3, dead: 1).State, Node("n0"), votes: true), StringComparison.Ordinal);
+        Assert.Contains("it is a voter", Retirement.Obstacle(Cluster(3, dead: 1).State, Node("n0"), votes: true), StringComparison.Ordinal);
 
     [Theory]
     [InlineData(5, 3, true)]

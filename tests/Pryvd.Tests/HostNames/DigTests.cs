@@ -7,7 +7,7 @@ using Pryvd.Tests.Outside;
 
 namespace Pryvd.Tests.HostNames;
 
-/// <summary>T2: host names of routes, as dig sees them.</summary>
+/// <summary>T2: queries the host names of routes with dig.</summary>
 public sealed partial class DigTests : IAsyncLifetime
 {
     private const int Many = 60;
@@ -25,7 +25,7 @@ public sealed partial class DigTests : IAsyncLifetime
         await new Pryv.V1.Components.ComponentsClient(_node.Channel).ApplyComponentsAsync(
             new Pryv.V1.ApplyComponentsRequest { Files = { new Pryv.V1.ComponentFile { Name = "x", Yaml = "component: ill\ncommand: [x]\nports: { http: auto }\nroutes: { ill.example: http }" } } }, Ask.InTime);
 
-        // The table may be a moment old.
+        // The name table may lag briefly behind the state.
         await Within.UntilAsync(async () => (await DigAsync("ill.example")).Contains("NOERROR", StringComparison.Ordinal));
     }
 
@@ -118,7 +118,7 @@ public sealed partial class DigTests : IAsyncLifetime
     private Task<string> DigAsync(string name, params string[] more) =>
         OutsideProgram.RunAsync("dig", [$"@{_address.Address}", "-p", $"{_address.Port}", "+norecurse", "+tries=1", "+time=10", "+nostats", "+noquestion", name, .. more]);
 
-    /// <summary>Of all sections, with single spaces.</summary>
+    /// <summary>Returns the records of all sections, with runs of whitespace collapsed.</summary>
     private static List<string> Records(string reply) => [.. reply.Split('\n').Where(line => line.Length > 0 && line[0] != ';').Select(line => Blanks().Replace(line, " "))];
 
     private static IPEndPoint FreePort()

@@ -5,7 +5,7 @@ using Pryvd.Tests.Fuzz;
 
 namespace Pryvd.Tests.HostNames;
 
-/// <summary>T2: whatever a packet holds, it gets a right answer or none.</summary>
+/// <summary>T2: any packet gets either a well-formed reply or no reply.</summary>
 public sealed class DnsQueryTests
 {
     private static readonly byte[] Question =

@@ -6,7 +6,7 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.HostNames;
 
-/// <summary>T2: one component that changes keeps no name from being answered.</summary>
+/// <summary>T2: names keep resolving while a component changes.</summary>
 public sealed class NameTableTests
 {
     private const string Users = "{user}.people.example";
@@ -31,7 +31,7 @@ public sealed class NameTableTests
         Assert.Equal([Address], Find(records.State)!.Addresses);
     }
 
-    /// <summary>RFC 8020: a resolver that is denied a name asks for none below it.</summary>
+    /// <summary>RFC 8020: a resolver that gets NXDOMAIN for a name does not query any name below it.</summary>
     [Fact]
     public void A_name_below_which_others_are_exists_and_says_nothing()
     {

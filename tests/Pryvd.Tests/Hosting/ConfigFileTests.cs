@@ -2,7 +2,9 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Tests.Hosting;
 
-/// <summary>Requirement M1: a config file of a few lines; what is wrong in it is said with its place.</summary>
+/// <summary>
+/// Requirement M1: the configuration file is a few lines long, and errors in it are reported with their position.
+/// </summary>
 public sealed class ConfigFileTests
 {
     [Fact]
@@ -33,15 +35,15 @@ public sealed class ConfigFileTests
     [InlineData("data-dir: /x\n", "f:1:1: unknown key 'data-dir'. Did you mean 'data_dir'?")]
     [InlineData("\nnmae: x\n", "f:2:1: unknown key 'nmae'. Did you mean 'name'?")]
     [InlineData("zzzzzzzz: x\n", "f:1:1: unknown key 'zzzzzzzz'.")]
-    [InlineData("name: a\nname: b\n", "f:2:1: 'name' stands here for the second time; keep one.")]
+    [InlineData("name: a\nname: b\n", "f:2:1: 'name' is set for the second time; keep one.")]
     [InlineData("name: [a, b]\n", "f:1:7: 'name' needs one value.")]
     [InlineData("name: {a: b}\n", "f:1:7: 'name' needs one value.")]
-    [InlineData("peers: n1\n", "f:1:8: 'peers' needs a list ('- value' a line).")]
-    [InlineData("tags: [a]\n", "f:1:7: 'tags' needs names with values ('name: value' a line).")]
-    [InlineData("name:\n", "f:1:6: 'name' has no value here, or one that is no text.")]
-    [InlineData("peers: [[a]]\n", "f:1:9: 'peers' has no value here, or one that is no text.")]
+    [InlineData("peers: n1\n", "f:1:8: 'peers' needs a list (one '- value' per line).")]
+    [InlineData("tags: [a]\n", "f:1:7: 'tags' needs names with values (one 'name: value' per line).")]
+    [InlineData("name:\n", "f:1:6: 'name' has no value here, or one that is not a string.")]
+    [InlineData("peers: [[a]]\n", "f:1:9: 'peers' has no value here, or one that is not a string.")]
     [InlineData("[a]: b\n", "f:1:1: a key must be a word.")]
-    [InlineData("- a\n", "f:1:1: the file must hold settings, one 'key: value' a line.")]
+    [InlineData("- a\n", "f:1:1: the file must hold settings, one 'key: value' per line.")]
     [InlineData("name: &a x\ngroup: *a\n", "f:2:8: 'group' needs one value.")]
     [InlineData("name: x\n---\nname: y\n", "f:2:1: a second document begins here; only one is read.")]
     public void What_is_wrong_is_said_with_line_and_column(string text, string expected) =>

@@ -3,7 +3,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Hosting;
 
-/// <summary>Whose the data folder is, and which version's.</summary>
+/// <summary>Tests the ownership checks and the version marker of the data folder.</summary>
 public sealed class DataFolderTests : IDisposable
 {
     private readonly TemporaryFolder folder = new();

@@ -4,7 +4,7 @@ using Pryvd.Tests.Store;
 
 namespace Pryvd.Tests.Hosting;
 
-/// <summary>M14: a mount that keeps the node from working is named.</summary>
+/// <summary>M14: errors name the mount whose options prevent the node from working.</summary>
 public sealed class FileSystemTests
 {
     private static readonly string[] Mounts =

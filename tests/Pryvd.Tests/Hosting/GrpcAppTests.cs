@@ -16,7 +16,7 @@ using ServingStatus = Grpc.Health.V1.HealthCheckResponse.Types.ServingStatus;
 
 namespace Pryvd.Tests.Hosting;
 
-/// <summary>What listens for the daemon ends when it is told to, and tells callers why their calls failed.</summary>
+/// <summary>The daemon's gRPC host stops on request and tells callers why their calls failed.</summary>
 public sealed class GrpcAppTests : IAsyncLifetime
 {
     private static readonly HealthCheckRequest Ask = new();

@@ -76,7 +76,7 @@ public sealed class LogTests
             log.Information("first");
             Assert.True(SpinWait.SpinUntil(() => output.IsAsked, TimeSpan.FromSeconds(60)));
 
-            // Nothing is taken from here on.
+            // From here on the sink is blocked in the output and dequeues nothing.
             var filler = new string('x', 4_000);
             for (var number = 0; number < each; number++)
             {
@@ -87,7 +87,8 @@ public sealed class LogTests
             output.LetGo();
         }
 
-        // The end waits for a busy machine only so long. The first entry was written alone, and all others at once.
+        // Dispose waits only briefly, which may not be enough on a busy machine. The first entry is one write, and all other
+        // entries are a second one.
         Assert.True(SpinWait.SpinUntil(() => output.Writes == 2, TimeSpan.FromSeconds(60)));
         var lines = Encoding.UTF8.GetString(output.ToArray()).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         var debug = lines.Count(line => line.Contains(" debug ", StringComparison.Ordinal));
@@ -197,7 +198,7 @@ public sealed class LogTests
         public override void WriteProperties(TextWriter json) => throw new InvalidOperationException();
     }
 
-    /// <summary>Takes nothing before it is told to.</summary>
+    /// <summary>A stream whose writes block until it is released.</summary>
     private sealed class HeldStream : MemoryStream
     {
         private readonly ManualResetEventSlim _mayGoOn = new();

@@ -3,7 +3,10 @@ using Serilog.Core;
 
 namespace Pryvd.Tests.Hosting;
 
-/// <summary>A daemon's word to systemd, as its environment says where that listens; the environment is one for all tests.</summary>
+/// <summary>
+/// Creates a <see cref="ServiceManager"/> for a given notify socket. The socket is passed in environment variables, which all
+/// tests share, so calls are serialized.
+/// </summary>
 internal static class Notified
 {
     private static readonly Lock OneAtATime = new();

@@ -52,8 +52,8 @@ public sealed class OptionsJudgeTests
     [InlineData("peers", "host:0", "not an address that peers can reach")]
     [InlineData("name", "Alpha", "lower-case letters")]
     [InlineData("group", "a/b", "lower-case letters")]
-    [InlineData("tags", "novalue", "is no tag")]
-    [InlineData("duties", "mangaer", "there are manager, worker, router, logs. Did you mean 'manager'?")]
+    [InlineData("tags", "novalue", "is not a valid tag")]
+    [InlineData("duties", "mangaer", "use manager, worker, router, logs. Did you mean 'manager'?")]
     [InlineData("log_level", "inof", "Did you mean 'info'?")]
     [InlineData("log_format", "yaml", "must be auto, text, json")]
     [InlineData("token_file", "/t", "set 'peers' too")]
@@ -63,8 +63,8 @@ public sealed class OptionsJudgeTests
     [InlineData("statsd", "0", "must be on, off or a port")]
     [InlineData("otlp", "collector:4318", "must be the address of a receiver")]
     [InlineData("otlp", "http://user:password@collector", "must be the address of a receiver")]
-    [InlineData("http", "0.0.0.0:7412", "answers this machine alone")]
-    [InlineData("http", "[::]:7412", "answers this machine alone")]
+    [InlineData("http", "0.0.0.0:7412", "serves this machine only")]
+    [InlineData("http", "[::]:7412", "serves this machine only")]
     public void A_value_that_cannot_be_used_is_refused_with_what_would_be_right(string key, string value, string expected)
     {
         var result = Judge((key, [value]));
@@ -89,7 +89,7 @@ public sealed class OptionsJudgeTests
     public void HTTP_for_other_machines_needs_TLS_and_tokens()
     {
         Assert.Equal("0.0.0.0:7412", Judge(("http", ["0.0.0.0:7412"]), ("http_certificate", ["/c"]), ("http_token_file", ["/t"])).Options!.Http!.ToString());
-        Assert.Contains("are needed both", Assert.Single(Judge(("http", ["on"]), ("http_token_file", ["/t"])).Problems).Message);
+        Assert.Contains("must be set together", Assert.Single(Judge(("http", ["on"]), ("http_token_file", ["/t"])).Problems).Message);
         Assert.Equal(2, Judge(("http", ["0.0.0.0:7412"]), ("http_certificate", ["/c"])).Problems.Count);
     }
 

@@ -2,7 +2,7 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Tests.Hosting;
 
-/// <summary>A daemon gives memory back after work, at most twice a minute, and never while it is busy.</summary>
+/// <summary>The daemon returns memory to the system after work, at most twice a minute and never while it is busy.</summary>
 public sealed class QuietCollectionTests
 {
     [Theory]

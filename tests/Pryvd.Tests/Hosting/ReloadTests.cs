@@ -8,7 +8,7 @@ using Serilog.Events;
 
 namespace Pryvd.Tests.Hosting;
 
-/// <summary>What SIGHUP does, without the signal.</summary>
+/// <summary>Tests the configuration reload that SIGHUP triggers, without sending the signal.</summary>
 public sealed class ReloadTests : IDisposable
 {
     private readonly TemporaryFolder folder = new();
@@ -32,7 +32,7 @@ public sealed class ReloadTests : IDisposable
         Run("name: n1\n", "name: n2\ntags:\n  a: b\npeers: [n3]\n");
 
         Receive();
-        Assert.Equal("READY=1\nSTATUS=fine; name, tags, peers changed, restart to take it up", Receive());
+        Assert.Equal("READY=1\nSTATUS=fine; name, tags, peers changed, restart to apply", Receive());
     }
 
     [Fact]
@@ -54,7 +54,7 @@ public sealed class ReloadTests : IDisposable
         reload.Run();
 
         node = "leader";
-        Assert.StartsWith("leader; the configuration on disk is refused: ", reload.Status(), StringComparison.Ordinal);
+        Assert.StartsWith("leader; the configuration on disk is invalid: ", reload.Status(), StringComparison.Ordinal);
 
         text = "log_level: info\n";
         reload.Run();

@@ -4,7 +4,7 @@ using Pryvd.Tests.Store;
 
 namespace Pryvd.Tests.Hosting;
 
-/// <summary>M14: on a disk that others have filled, a node still writes what it must remember.</summary>
+/// <summary>M14: a node can still write its essential state on a disk that other programs have filled.</summary>
 [Collection(nameof(Reserve))]
 public sealed class ReserveTests : IDisposable
 {
@@ -69,6 +69,6 @@ public sealed class ReserveTests : IDisposable
         Assert.Equal(Reserve.Pieces, Reserve.In(_disk.Path).Left);
     }
 
-    /// <summary>As a service does that never stops writing.</summary>
+    /// <summary>Fills the disk, as a service that never stops writing would.</summary>
     private void Fill() => SmallDisk.Run("dd", "if=/dev/zero", $"of={Path.Combine(_disk.Path, "filler")}", "bs=4k", "oflag=append", "conv=notrunc");
 }

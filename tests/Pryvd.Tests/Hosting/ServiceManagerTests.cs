@@ -7,7 +7,7 @@ namespace Pryvd.Tests.Hosting;
 
 public sealed class ServiceManagerTests : IDisposable
 {
-    /// <summary>systemd drops what is longer.</summary>
+    /// <summary>systemd drops longer messages.</summary>
     private const int MaxMessageBytes = 4096;
 
     private readonly TemporaryFolder folder = new();

@@ -2,7 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Tests.House;
 
-/// <summary>M14: whoever adds advice that gives something up says when it must not be given.</summary>
+/// <summary>
+/// M14: every source file that advises a destructive command must be listed in Api/DESIGN.md, which says when that advice must
+/// not be given.
+/// </summary>
 public sealed partial class AdviceTests
 {
     [Fact]

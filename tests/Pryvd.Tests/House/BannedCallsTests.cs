@@ -2,7 +2,10 @@ using Mono.Cecil;
 
 namespace Pryvd.Tests.House;
 
-/// <summary>The analyzer looks at the pure folders alone. Calls that src/BannedSymbols.txt names one by one are wrong everywhere.</summary>
+/// <summary>
+/// The analyzer checks only the pure folders. The methods that src/BannedSymbols.txt lists individually are banned everywhere,
+/// which this test checks.
+/// </summary>
 public sealed class BannedCallsTests
 {
     [Fact]

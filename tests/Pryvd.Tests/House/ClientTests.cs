@@ -6,12 +6,12 @@ using Pryvd.Tests.Cli;
 namespace Pryvd.Tests.House;
 
 /// <summary>
-/// The client runs on a Mac and on Windows. The platform analyzer sees to it in the folders that it looks at; here is shown that no way leads from them through
-/// another folder to what only Linux has.
+/// The client must run on macOS and Windows. The platform analyzer enforces that in the folders that it checks. This test shows
+/// that no call path leads from those folders through another folder to Linux-only code.
 /// </summary>
 public sealed partial class ClientTests
 {
-    /// <summary>Folders in which the analyzer is silent.</summary>
+    /// <summary>Namespaces of the folders in which the platform analyzer is disabled.</summary>
     private static readonly HashSet<string> Silent = [.. File.ReadAllLines(Path.Combine(Repository.Root, ".editorconfig"))
         .Zip(File.ReadLines(Path.Combine(Repository.Root, ".editorconfig")).Skip(1)).Where(pair => pair.Second.StartsWith("dotnet_diagnostic.CA1416", StringComparison.Ordinal))
         .SelectMany(pair => Folders().Match(pair.First).Groups[1].Value.Split(',')).Select(folder => $"Pryvd.{folder.Replace('/', '.')}")];
@@ -66,7 +66,10 @@ public sealed partial class ClientTests
 
     private static bool IsSilent(MethodDefinition method) => Outer(method.DeclaringType).Namespace is var own && Silent.Any(folder => own == folder || own.StartsWith($"{folder}.", StringComparison.Ordinal));
 
-    /// <summary>What a method calls, and what an object can do that it makes; also the rest of a method that waits or yields.</summary>
+    /// <summary>
+    /// Returns the methods that a method can reach: those it calls, the virtual methods of objects that it creates, and its async
+    /// or iterator state machine.
+    /// </summary>
     private static IEnumerable<MethodDefinition> Reached(MethodDefinition method) => !method.HasBody ? [] :
     [
         .. method.Body.Instructions.Select(instruction => instruction.Operand).OfType<MethodReference>().Where(IsOwn).Select(called => called.Resolve()).Where(called => called is not null)

@@ -4,10 +4,12 @@ using Mono.Cecil.Cil;
 
 namespace Pryvd.Tests.House;
 
-/// <summary>The code goes one way: a folder of src/pryvd uses only folders that stand below it in the table of docs/architecture.md.</summary>
+/// <summary>
+/// Dependencies go one way: a folder of src/pryvd may use only the folders below it in the table of docs/architecture.md.
+/// </summary>
 public sealed partial class FloorsTests
 {
-    /// <summary>The row in which each folder stands. Those of one row do not know each other.</summary>
+    /// <summary>The table row of each folder. Folders in the same row must not use each other.</summary>
     private static readonly Dictionary<string, int> Floors = File.ReadLines(Path.Combine(Repository.Root, "docs/architecture.md"))
         .SkipWhile(line => !line.StartsWith("| layer |", StringComparison.Ordinal)).Skip(2).TakeWhile(line => line.StartsWith('|'))
         .SelectMany((line, row) => Folder().Matches(line.Split('|')[1]).Select(folder => (folder.Groups[1].Value, row)))
@@ -48,7 +50,7 @@ public sealed partial class FloorsTests
         _ => [],
     };
 
-    /// <summary>The types that a written type consists of, each as the one that its file declares.</summary>
+    /// <summary>Returns the types that a type reference is made of, with nested types replaced by their top-level type.</summary>
     private static IEnumerable<TypeReference> Parts(TypeReference? type) => type switch
     {
         null or GenericParameter or FunctionPointerType => [],
@@ -58,7 +60,10 @@ public sealed partial class FloorsTests
         _ => [type],
     };
 
-    /// <summary>Empty for what is not in a folder of the program. A folder within one may have a floor of its own.</summary>
+    /// <summary>
+    /// Returns the folder of a type, or an empty string if it is not in a folder of the program. A subfolder may have its own row
+    /// in the table.
+    /// </summary>
     private static string FolderOf(TypeReference type) => type.Namespace.Split('.') switch
     {
         ["Pryvd", var folder, var inner, ..] when Floors.ContainsKey($"{folder}/{inner}") => $"{folder}/{inner}",

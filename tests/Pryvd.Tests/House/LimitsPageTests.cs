@@ -37,7 +37,7 @@ public sealed partial class LimitsPageTests
         var rows = Row().Matches(page).Select(row => (row.Groups[1].Value, row.Groups[2].Value)).Skip(2);
         Assert.Equal(limits, rows);
 
-        // The command line knows no part of the daemon, but makes requests that it takes.
+        // The CLI does not reference the daemon's code, so it has its own copies of the limits, which must match.
         Assert.Equal((Limits.WritesInCommand, Limits.Vars, Limits.VarBytes, VarRequests.MostSecretBytes), (VarFile.MaxVarsInRequest, VarFile.MaxVars, VarFile.MaxBytes, VarFile.MaxSecretBytes));
     }
 

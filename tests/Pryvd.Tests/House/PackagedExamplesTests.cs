@@ -3,7 +3,7 @@ using Pryvd.Tests.Outside;
 
 namespace Pryvd.Tests.House;
 
-/// <summary>Packages have the examples of the project, and nothing that somebody built or filled in beside them.</summary>
+/// <summary>Packages contain the examples that git tracks, and no build output or local files next to them.</summary>
 public sealed class PackagedExamplesTests
 {
     [ProgramFact("git")]

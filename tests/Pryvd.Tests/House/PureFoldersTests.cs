@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Pryvd.Tests.House;
 
-/// <summary>The pure folders stay pure at compile time (G5); here the analyzer is shown to bite.</summary>
+/// <summary>An analyzer keeps the pure folders pure at compile time (G5). These tests show that it rejects violations.</summary>
 [Trait("Length", "Slow")]
 public sealed class PureFoldersTests
 {
@@ -22,7 +22,7 @@ public sealed class PureFoldersTests
     public async Task The_same_call_at_the_edge_builds() =>
         Assert.Contains("Build succeeded", await BuildWith("Runner", "System.DateTime.UtcNow.ToString()"), StringComparison.Ordinal);
 
-    /// <summary>Builds a copy of the library with one more file in a folder; what the compiler says.</summary>
+    /// <summary>Builds a copy of the library with one extra file in the given folder, and returns the compiler output.</summary>
     private static async Task<string> BuildWith(string folder, string call)
     {
         var copy = Directory.CreateTempSubdirectory("pryvd-house-").FullName;

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Tests.House;
 
-/// <summary>Style is a test, too: what reviews would say again and again.</summary>
+/// <summary>Enforces the style rules that code reviews would otherwise have to repeat.</summary>
 public sealed class ShapeTests
 {
     [Fact]

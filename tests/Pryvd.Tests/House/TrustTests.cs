@@ -2,7 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Tests.House;
 
-/// <summary>docs/promises.md and tests/DESIGN.md name the tests that hold each promise (G5). Here both are compared with the tests that exist.</summary>
+/// <summary>
+/// docs/promises.md and tests/DESIGN.md name the tests that cover each promise (G5). These tests compare both pages with the
+/// tests that exist.
+/// </summary>
 public sealed partial class TrustTests
 {
     private static readonly string Promises = Read("docs/promises.md");
@@ -58,7 +61,9 @@ public sealed partial class TrustTests
 
     private static string Read(string page) => File.ReadAllText(Path.Combine(Repository.Root, page));
 
-    /// <summary>A class, or a method of a class or of those in files of that name.</summary>
+    /// <summary>
+    /// Returns whether the class exists and, if a method is given, whether a file that declares the class contains it.
+    /// </summary>
     private static bool Exists(string type, string method) =>
         Sources.TryGetValue(type, out var source) && (method.Length == 0 || source.Contains($" {method}(", StringComparison.Ordinal));
 

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 
 namespace Pryvd.Tests.Identity;
 
-/// <summary>Requirement M2: a node comes back without a person as long as its certificate is left.</summary>
+/// <summary>Requirement M2: a node rejoins without an operator's help as long as it still has its certificate.</summary>
 public sealed class IdentityFolderTests : IDisposable
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -116,7 +116,7 @@ public sealed class IdentityFolderTests : IDisposable
         File.WriteAllText(Of("cluster.json"), json.Replace("\"n1\"", "\"n2\""));
         Assert.Contains("names node n1", Assert.Throws<IdentityException>(folder.Load).Message);
         File.WriteAllText(Of("cluster.json"), json.Replace("\"c1\"", "\"c2\""));
-        Assert.Contains("ca.crt is of cluster c1", Assert.Throws<IdentityException>(folder.Load).Message);
+        Assert.Contains("ca.crt belongs to cluster c1", Assert.Throws<IdentityException>(folder.Load).Message);
     }
 
     [Fact]

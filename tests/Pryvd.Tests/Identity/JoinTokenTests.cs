@@ -4,7 +4,7 @@ using Pryvd.Identity;
 
 namespace Pryvd.Tests.Identity;
 
-/// <summary>Requirement G6: join tokens carry the authority's fingerprint and are kept hashed.</summary>
+/// <summary>Requirement G6: join tokens contain the CA's fingerprint and are stored as hashes.</summary>
 public sealed class JoinTokenTests
 {
     private static readonly AuthorityFingerprint Authority = AuthorityFingerprint.OfEncoded("an authority"u8);

@@ -12,7 +12,7 @@ using Pryvd.Identity;
 
 namespace Pryvd.Tests.Identity;
 
-/// <summary>The options as they are used: Kestrel on one side, SocketsHttpHandler on the other, HTTP/2.</summary>
+/// <summary>Tests the TLS options as production uses them: HTTP/2 between Kestrel and SocketsHttpHandler.</summary>
 public sealed class PeerTlsOnKestrelTests : IAsyncLifetime
 {
     private readonly TestCluster cluster = new(now: DateTimeOffset.UtcNow);

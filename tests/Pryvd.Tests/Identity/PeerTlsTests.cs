@@ -5,7 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Pryvd.Tests.Identity;
 
-/// <summary>Requirement G6, with real handshakes both ways.</summary>
+/// <summary>Requirement G6: mutual TLS, tested with real handshakes in both directions.</summary>
 public sealed class PeerTlsTests : IDisposable
 {
     private readonly TestCluster cluster = new(now: DateTimeOffset.UtcNow);
@@ -63,7 +63,7 @@ public sealed class PeerTlsTests : IDisposable
         await RefusedBecause(PeerVerdict.WrongNode, Server(server), Client(client, "n1"));
     }
 
-    /// <summary>The clocks of either side, or of the node that signed, may be wrong.</summary>
+    /// <summary>The clock of either side, or of the node that signed the certificate, may be wrong.</summary>
     [Theory]
     [InlineData(-400)]
     [InlineData(400)]

@@ -2,7 +2,7 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Tests.Identity;
 
-/// <summary>A folder that is gone after the test.</summary>
+/// <summary>A folder that is deleted after the test.</summary>
 internal sealed class TemporaryFolder : IDisposable
 {
     public string Path { get; } = Directory.CreateTempSubdirectory("pryvd-test-").FullName;
@@ -17,7 +17,7 @@ internal sealed class TemporaryFolder : IDisposable
         }
     }
 
-    /// <summary>What is saved at the end of a session may come while everything is being deleted.</summary>
+    /// <summary>Deletion can fail because a session that is shutting down may still write files.</summary>
     private bool TryDelete()
     {
         try

@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Pryvd.Tests.Identity;
 
-/// <summary>An authority and what is needed to make nodes of it.</summary>
+/// <summary>A certificate authority with helpers that issue node certificates.</summary>
 internal sealed class TestCluster : IDisposable
 {
     public static readonly DateTimeOffset Start = new(2026, 11, 21, 12, 0, 0, TimeSpan.Zero);
@@ -25,7 +25,7 @@ internal sealed class TestCluster : IDisposable
 
     public CertifiedName Name(string node) => new(Authority.ClusterId, node);
 
-    /// <summary>A certificate with its key, issued at <paramref name="at"/>.</summary>
+    /// <summary>Returns a node certificate with its private key, issued at <paramref name="at"/>.</summary>
     public X509Certificate2 Node(string node, DateTimeOffset? at = null, TimeSpan? validity = null)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -35,7 +35,9 @@ internal sealed class TestCluster : IDisposable
         return certificate.CopyWithPrivateKey(key);
     }
 
-    /// <summary>A certificate of this authority with extensions of the test's choice, as no honest voter issues it.</summary>
+    /// <summary>
+    /// Returns a certificate signed by this CA with arbitrary extensions, which a real voter would never issue.
+    /// </summary>
     public X509Certificate2 Odd(Action<CertificateRequest> extend)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

@@ -5,8 +5,10 @@ using System.Security.Authentication;
 
 namespace Pryvd.Tests.Identity;
 
-/// <summary>A real handshake over a loopback connection, and a byte each way: under TLS 1.3 a client learns that its
-/// certificate was refused only when it reads.</summary>
+/// <summary>
+/// Performs a real handshake over loopback and sends one byte each way. The byte is needed because a TLS 1.3 client learns that
+/// its certificate was refused only when it reads.
+/// </summary>
 internal static class TlsPair
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);

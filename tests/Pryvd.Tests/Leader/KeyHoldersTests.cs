@@ -4,7 +4,7 @@ using Pryvd.Leader;
 
 namespace Pryvd.Tests.Leader;
 
-/// <summary>Nobody is made a voter by a leader that only believes that it holds the cluster's keys.</summary>
+/// <summary>A leader promotes a member to voter only when it is certain that the member holds the cluster's keys.</summary>
 public sealed class KeyHoldersTests
 {
     private readonly KeyHolders _holders = new(Id(1));
@@ -35,7 +35,7 @@ public sealed class KeyHoldersTests
         _holders.Look(new Term(1), Of([1], [2, 3]));
         _holders.Given([Id(2)]);
 
-        // Under another leader 2 may have voted, ceased to, and dropped its keys.
+        // Under another leader, member 2 may have been promoted, then demoted, and have dropped its keys.
         _holders.Look(new Term(3), Of([1], [2, 3]));
         Assert.Equal([Id(1)], _holders.Known);
     }

@@ -49,7 +49,7 @@ public sealed class OverseerLeaseTests
         var lease = Assert.Single(Replies[0].Message.Leases);
         Assert.Equal((_held.Generation, 4_000), (lease.Generation, lease.TtlMs));
 
-        // The report that came meanwhile waits for a round of its own.
+        // The second report arrived during the first round, so it waits for its own round.
         var second = _effects.OfType<OverseerEffect.Confirm>().Last();
         Assert.NotEqual(first.Round, second.Round);
         Confirm(first, leads: true);
@@ -115,7 +115,10 @@ public sealed class OverseerLeaseTests
         Assert.Equal(asked + 1, Graces.Count());
     }
 
-    /// <summary>Whatever happens in whatever order: each report is answered at most once, only by a confirmed leader, and with no lease that was not claimed.</summary>
+    /// <summary>
+    /// For any sequence of events, each report is answered at most once, only by a confirmed leader, and only with leases that it
+    /// claimed.
+    /// </summary>
     [Fact]
     public void No_order_of_events_answers_a_report_twice_or_grants_what_was_not_asked() => Prop.ForAll(
         Gen.Choose(0, 6).ListOf().ToArbitrary(),
@@ -184,7 +187,7 @@ public sealed class OverseerLeaseTests
 
     private void Confirm(OverseerEffect.Confirm round, bool leads) => Step(new OverseerEvent.Confirmed(round.Round, leads, _world.State, new LogIndex(_applied)));
 
-    /// <summary>Rounds follow one another while something waits for one.</summary>
+    /// <summary>Confirms repeatedly, because a new round starts as long as a report is waiting.</summary>
     private void ConfirmAll()
     {
         for (var i = 0; i < 5; i++)
@@ -193,7 +196,7 @@ public sealed class OverseerLeaseTests
         }
     }
 
-    /// <summary>The grace was committed.</summary>
+    /// <summary>Simulates the commit of a grace period.</summary>
     private void SetGrace(long graceMs)
     {
         _world.SetGrace(_held.Node, graceMs);

@@ -89,7 +89,7 @@ public sealed class OverseerTests
         Assert.Empty(_proposed);
     }
 
-    /// <summary>Another copy or a standby may take over.</summary>
+    /// <summary>Another replica or a standby may be able to take over.</summary>
     [Fact]
     public void An_instance_that_loses_its_data_while_all_is_well_is_planned_for_within_two_seconds()
     {
@@ -109,7 +109,7 @@ public sealed class OverseerTests
         Step(new OverseerEvent.Tick());
         Assert.Equal(plans + 1, _overseer.Plans);
 
-        // It waits for room: what nodes say is looked at again, though not at each report.
+        // The component waits for capacity, so the leader plans again periodically, but not on every report.
         Live(TimeSpan.FromSeconds(10));
         Assert.InRange(_overseer.Plans, plans + 4, plans + 8);
     }
@@ -175,7 +175,10 @@ public sealed class OverseerTests
         Assert.Equal("no report for 3.5 s", Assert.Single(_proposed, item => item.Command.ChangeNodeState is not null).Command.Cause);
     }
 
-    /// <summary>On a busy machine that may happen again and again: a silence that began anew each time took as long again.</summary>
+    /// <summary>
+    /// A busy machine may pause repeatedly. If each pause reset the timer, detection would take the full timeout again every
+    /// time.
+    /// </summary>
     [Fact]
     public void H2_a_leader_that_stands_still_for_a_moment_calls_a_dead_node_dead_later_by_that_moment_only()
     {
@@ -213,7 +216,9 @@ public sealed class OverseerTests
         }
     }
 
-    /// <param name="state">Of all its instances; null for what is recorded.</param>
+    /// <summary>
+    /// Sends a node's report with the given state for all its instances, or with no status changes if the state is null.
+    /// </summary>
     private void Report(Node node, string? state, int score = 100)
     {
         var report = new AgentReport

@@ -10,7 +10,7 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Leader;
 
-/// <summary>M10: a leader retires nodes that stay dead, and says once why it keeps one.</summary>
+/// <summary>M10: the leader retires nodes that stay dead, and reports once why it keeps a node.</summary>
 public sealed class RetiringTests : IAsyncLifetime
 {
     private TestNode _node = null!;
@@ -68,7 +68,7 @@ public sealed class RetiringTests : IAsyncLifetime
         await ProposeAsync(Make.State(name, "unreachable", "dead"));
     }
 
-    /// <summary>The node has the data of core/0.</summary>
+    /// <summary>Places core/0 on the node and records that its home exists there.</summary>
     private async Task GiveHomeAsync(string name)
     {
         await ProposeAsync(MakeRunning.Put(MakeRunning.Spec("core")));

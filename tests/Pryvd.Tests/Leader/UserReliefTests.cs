@@ -13,7 +13,9 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Leader;
 
-/// <summary>S3: users leave nodes that are short of resources, when somebody allows it and no more than that.</summary>
+/// <summary>
+/// S3: users are moved off nodes that are short of resources, but only if a setting enables it, and only at that rate.
+/// </summary>
 public sealed class UserReliefTests : IAsyncLifetime
 {
     private static readonly TimeSpan Now = TimeSpan.FromMinutes(5);
@@ -81,7 +83,7 @@ public sealed class UserReliefTests : IAsyncLifetime
 
         await _node.Vars.SetVarsAsync(Ask.Set("cluster", "pryvd.instances.moves_per_hour", "100"), Ask.InTime);
 
-        // Nobody runs on these nodes, so the job fails by itself.
+        // No daemon runs on these nodes, so the job fails.
         await Within.UntilAsync(() => State.Jobs.Values.Single().State == Model.Jobs.JobState.Failed);
         await UnburdenAsync();
         Assert.Single(State.Jobs);

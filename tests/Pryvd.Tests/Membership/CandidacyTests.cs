@@ -8,13 +8,15 @@ using Pryvd.Tests.Store;
 
 namespace Pryvd.Tests.Membership;
 
-/// <summary>Invariant 2, G3: the log of a candidate begins at a state that is there for good.</summary>
+/// <summary>Invariant 2, G3: the log of a candidate starts at a state that is durable.</summary>
 public sealed class CandidacyTests : IDisposable
 {
     private readonly Folder _folder = new();
     private readonly SqliteConnection _looking;
 
-    /// <summary>Somebody looks at the state beside the daemon, so that SQLite does not move its journal when the daemon closes it.</summary>
+    /// <summary>
+    /// Opens a second reader on the state, so that SQLite does not checkpoint its WAL when the daemon closes the database.
+    /// </summary>
     public CandidacyTests()
     {
         StateStore.Open(_folder.Path).Dispose();
@@ -39,7 +41,7 @@ public sealed class CandidacyTests : IDisposable
         Look("COMMIT");
         Assert.True(Candidacy.TryMakeLog(Data, Admitted()));
 
-        // Of the journal nothing is left, since nobody flushed it.
+        // The WAL was never flushed, so a power cut loses it.
         using var left = _folder.Copy();
         File.Delete(left.File("state-0.db-wal"));
         using var log = DurableLog.Open(new LibcDisk(Data.LogPath), LogOptions.Default);

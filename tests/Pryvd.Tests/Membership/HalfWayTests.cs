@@ -3,7 +3,10 @@ using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Membership;
 
-/// <summary>M8: a step of a node's membership that fails in the middle leaves a node that runs, is new, or says why it has stopped; never one that only says it runs.</summary>
+/// <summary>
+/// M8: after a membership change fails halfway, the node is running, is new, or has stopped with a reason. It never falsely
+/// reports that it is running.
+/// </summary>
 public sealed class HalfWayTests
 {
     [Fact]

@@ -2,7 +2,7 @@ using Pryvd.Tests.Sessions;
 
 namespace Pryvd.Tests.Membership;
 
-/// <summary>What the cluster knows of a node before it joins (M4).</summary>
+/// <summary>M4: settings that are registered for a node before it joins.</summary>
 public sealed class JoinTests
 {
     [Fact]

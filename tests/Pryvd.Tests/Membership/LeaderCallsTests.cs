@@ -31,7 +31,7 @@ public sealed class LeaderCallsTests
         }
     }
 
-    /// <summary>As soon as the node leads, without a pause.</summary>
+    /// <summary>Retries without a delay, so that the call arrives as soon as the node becomes leader.</summary>
     private static async Task AskAtOnceAsync(LeaderCalls leader)
     {
         while (true)

@@ -5,7 +5,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Membership;
 
-/// <summary>S5: a snapshot is restored whole or not at all, wherever data and identity lie.</summary>
+/// <summary>S5: a snapshot is restored completely or not at all, wherever the data and identity folders are.</summary>
 public sealed class OfflineSnapshotsTests(OneNode cluster) : IClassFixture<OneNode>, IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -34,7 +34,7 @@ public sealed class OfflineSnapshotsTests(OneNode cluster) : IClassFixture<OneNo
         Assert.True(new IdentityFolder(_folder.In("elsewhere/identity")).Custody.Exists);
     }
 
-    /// <summary>A disk of its own cannot be renamed over, and a new one is not quite empty.</summary>
+    /// <summary>A mount point cannot be replaced by a rename, and a new file system already contains lost+found.</summary>
     [Fact]
     public async Task S5_a_folder_that_stays_the_same_is_filled_and_what_a_new_disk_holds_does_not_count()
     {

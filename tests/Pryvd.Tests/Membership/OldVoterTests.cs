@@ -6,7 +6,9 @@ using Pryvd.Tests.Sessions;
 
 namespace Pryvd.Tests.Membership;
 
-/// <summary>M14, M11: the only voter comes back with an older disk. The other node has what was written since, but cannot lead.</summary>
+/// <summary>
+/// M14, M11: the only voter restarts with an older disk. The other node has the later writes, but cannot become leader.
+/// </summary>
 public sealed class OldVoterTests
 {
     [Fact]

@@ -4,7 +4,10 @@ using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Membership;
 
-/// <summary>M11: what survivors are compared by is what elections compare (Raft, section 5.4.1): a log that is longer may be of an older term, and never committed.</summary>
+/// <summary>
+/// M11: surviving nodes are compared as in an election (Raft, section 5.4.1), because a longer log may end in uncommitted entries
+/// of an older term.
+/// </summary>
 public sealed class RecoverPlanTests
 {
     [Fact]
@@ -15,7 +18,7 @@ public sealed class RecoverPlanTests
         var (plan, last) = (RecoverFlow.Plan(session), session.Runner.Status.Last);
 
         Assert.Equal((last.Term.Value, last.Index.Value), (plan.LastTerm, plan.LastIndex));
-        Assert.Contains($"an entry of term {last.Term} at index {last.Index}", plan.Message, StringComparison.Ordinal);
-        Assert.Contains("highest term, among those the one with the highest index", plan.Message, StringComparison.Ordinal);
+        Assert.Contains($"term {last.Term} and index {last.Index}", plan.Message, StringComparison.Ordinal);
+        Assert.Contains("highest term, and among those the highest index", plan.Message, StringComparison.Ordinal);
     }
 }

@@ -4,18 +4,18 @@ using Pryvd.Tests.House;
 
 namespace Pryvd.Tests.Metrics;
 
-/// <summary>docs/metrics.md has the figures that the daemon serves, no more and no less.</summary>
+/// <summary>docs/metrics.md lists exactly the metrics that the daemon serves.</summary>
 public sealed partial class MetricsPageTests
 {
     private static readonly string Page = Path.Combine(Repository.Root, "docs/metrics.md");
 
     private static readonly Dictionary<string, IReadOnlyList<Definition>> Tables = new()
     {
-        [nameof(Definitions.OfNode)] = Definitions.OfNode,
-        [nameof(Definitions.OfCluster)] = Definitions.OfCluster,
+        ["OfNode"] = Definitions.OfNode,
+        ["OfCluster"] = Definitions.OfCluster,
     };
 
-    /// <summary>After a change of the figures: PRYVD_WRITE_METRICS=1 makes the tables anew.</summary>
+    /// <summary>After changing a metric, run with PRYVD_WRITE_METRICS=1 to regenerate the tables.</summary>
     [Fact]
     public void The_manual_names_every_figure_as_the_code_does()
     {

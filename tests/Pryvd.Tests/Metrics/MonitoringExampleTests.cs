@@ -13,14 +13,14 @@ using Pryvd.Tests.Web;
 
 namespace Pryvd.Tests.Metrics;
 
-/// <summary>V2: examples/monitoring fits the daemon, and Prometheus takes both.</summary>
+/// <summary>V2: examples/monitoring matches the daemon's metrics, and Prometheus accepts both.</summary>
 public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<WebNode>
 {
     private static readonly string Examples = Path.Combine(Repository.Root, "examples/monitoring");
 
     private static readonly string[] InstanceStates = [.. Enum.GetValues<InstanceState>().Select(state => state.Word()), ComponentMessages.Scheduled, ComponentMessages.Done, ComponentMessages.Unknown];
 
-    /// <summary>Labels of every figure, once Prometheus has it.</summary>
+    /// <summary>Labels that every metric has after Prometheus has scraped it.</summary>
     private static readonly string[] Common = ["datacenter=\"dc1\"", "job=\"pryvd\"", "node=\"n1\""];
 
     private static readonly string[] CalmStates = ["healthy", "done", "scheduled", "stopped"];
@@ -40,7 +40,7 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
             known[figure.Groups[1].Value].Append("job").ToHashSet(), Label().Matches(figure.Groups[2].Value).Select(label => label.Groups[1].Value).ToHashSet()));
     }
 
-    /// <summary>What waits for its time, or was stopped by somebody, calls nobody.</summary>
+    /// <summary>An instance that waits for its schedule or was stopped by an operator does not fire an alert.</summary>
     [Theory]
     [InlineData("alerts.yml")]
     [InlineData("grafana.json")]
@@ -52,7 +52,7 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
         Assert.Subset(InstanceStates.ToHashSet(), left.ToHashSet());
     }
 
-    /// <summary>Prometheus itself judges two hours of a node that is well but for one figure.</summary>
+    /// <summary>Uses promtool to evaluate two hours of samples from a node that is healthy except for one metric.</summary>
     [ProgramFact("promtool")]
     public async Task Each_state_that_the_product_has_calls_people_or_does_not_and_each_alert_has_its_state()
     {
@@ -109,7 +109,7 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
         var file = Path.GetTempFileName();
         try
         {
-            // Rules are YAML, and so is JSON.
+            // Rule files are YAML, and JSON is valid YAML.
             await File.WriteAllTextAsync(file, JsonSerializer.Serialize(new { groups = new[] { new { name = "panels", rules = queries.Select((expr, at) => new { record = $"panel:{at}", expr }) } } }));
             Assert.Contains($"SUCCESS: {queries.Count} rules found", await OutsideProgram.RunAsync("promtool", ["check", "rules", file]), StringComparison.Ordinal);
         }
@@ -119,7 +119,7 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
         }
     }
 
-    /// <summary>A figure that differs from those of a node that is well, and whom it calls.</summary>
+    /// <summary>Each case is one metric that differs from a healthy node, with the alert that it should fire.</summary>
     private static IEnumerable<Case> Cases()
     {
         const string always = "1x120";
@@ -153,7 +153,7 @@ public sealed partial class MonitoringExampleTests(WebNode web) : IClassFixture<
     private static string SeriesOf(string name, string labels) =>
         name.Length == 0 ? "" : $"{name}{{{string.Join(',', labels.Split(',', StringSplitOptions.RemoveEmptyEntries).Concat(Common).DistinctBy(label => label.Split('=')[0]).Order(StringComparer.Ordinal))}}}";
 
-    /// <param name="Alert">Null for none.</param>
+    /// <summary>A test series and its expected alert, which is null if no alert should fire.</summary>
     private sealed record Case(string Name, string Labels, string Values, string? Alert)
     {
         public string Series => SeriesOf(Name, Labels);

@@ -6,7 +6,7 @@ using Pryvd.Tests.Web;
 
 namespace Pryvd.Tests.Metrics;
 
-/// <summary>V2: the daemon's figures as Prometheus reads them.</summary>
+/// <summary>V2: the daemon's metrics as Prometheus scrapes them.</summary>
 public sealed partial class NodeMetricsTests(WebNode web) : IClassFixture<WebNode>
 {
     [Fact]
@@ -32,7 +32,7 @@ public sealed partial class NodeMetricsTests(WebNode web) : IClassFixture<WebNod
     {
         var before = await OneAsync("pryvd_raft_commit_index");
 
-        // So many are needed for a quantile.
+        // A quantile needs at least this many samples.
         for (var i = 0; i < 100; i++)
         {
             await web.Node.Vars.SetVarsAsync(Ask.Set("", "timed", $"{i}"), Ask.InTime);

@@ -10,7 +10,7 @@ using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Metrics;
 
-/// <summary>V2: figures are sent to a receiver of OpenTelemetry.</summary>
+/// <summary>V2: metrics are pushed to an OpenTelemetry receiver.</summary>
 public sealed class OtlpTests
 {
     [Fact]

@@ -9,7 +9,9 @@ using Pryvd.Tests.Outside;
 
 namespace Pryvd.Tests.Metrics;
 
-/// <summary>V2: what instances say in StatsD is served with their names, and no line breaks the page.</summary>
+/// <summary>
+/// V2: StatsD metrics from instances are served with the instance's name, and no input line can break the metrics page.
+/// </summary>
 public sealed class StatsdTests
 {
     private static readonly InstanceId Core = new("core", 0);
@@ -86,7 +88,7 @@ public sealed class StatsdTests
         Assert.Equal("y", Assert.Single(_series.Read()).Name);
     }
 
-    /// <summary>Names that mean the same, kinds that do not fit, and labels with every character.</summary>
+    /// <summary>Covers names that collide, conflicting metric types, and labels with special characters.</summary>
     [ProgramFact("promtool")]
     public async Task Whatever_instances_say_Prometheus_can_read_the_page()
     {
@@ -111,7 +113,7 @@ public sealed class StatsdTests
 
         var core = new IPEndPoint(IPAddress.Parse(StatsdAddress.Of(Core)), port);
 
-        // No instance is here yet, so nobody said it.
+        // No instance runs on this node yet, so the lines cannot be attributed and are refused.
         await client.SendAsync("a:1|c\nb:1|c"u8.ToArray(), core);
         await Within.UntilAsync(() => _series.Lines.Refused == 2);
         await HealthyInstance.PutAsync(node, "core", "", 21_000);

@@ -5,7 +5,7 @@ using Pryvd.Tests.Planning;
 
 namespace Pryvd.Tests.Notify;
 
-/// <summary>V7: whoever looks after one part of a cluster hears of that alone.</summary>
+/// <summary>V7: a receiver can limit its alerts to certain components, groups or kinds.</summary>
 public sealed class ChoiceTests
 {
     [Theory]

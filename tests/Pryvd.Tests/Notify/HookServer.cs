@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Pryvd.Tests.Notify;
 
-/// <summary>A web server that takes messages.</summary>
+/// <summary>A web server that records webhook requests.</summary>
 internal sealed class HookServer : IDisposable
 {
     private readonly HttpListener _listener = new();
@@ -21,7 +21,7 @@ internal sealed class HookServer : IDisposable
 
     public string Address { get; }
 
-    /// <summary>Those until now, the newest last.</summary>
+    /// <summary>Requests received so far, oldest first.</summary>
     public IReadOnlyList<(string Path, string? Title, string? Authorization, string Body)> Requests
     {
         get
@@ -35,7 +35,7 @@ internal sealed class HookServer : IDisposable
 
     public (int Status, string Text) Answer { get; set; } = (200, "ok");
 
-    /// <summary>Happens when a message has arrived, before it is answered.</summary>
+    /// <summary>Called with the body of each request, before the response is sent.</summary>
     public Func<string, Task> Arrived { get; set; } = _ => Task.CompletedTask;
 
     public void Dispose() => _listener.Close();
@@ -49,7 +49,7 @@ internal sealed class HookServer : IDisposable
         }
         catch (HttpListenerException)
         {
-            // Whoever asked is gone.
+            // The client has disconnected.
         }
     }
 

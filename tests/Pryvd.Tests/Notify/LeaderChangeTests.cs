@@ -3,7 +3,7 @@ using Pryvd.Tests.Sessions;
 
 namespace Pryvd.Tests.Notify;
 
-/// <summary>V7: three members with the sender that ships and a real web server, while leaders die.</summary>
+/// <summary>V7: notifications across leader failures, with three members, the production sender and a real web server.</summary>
 public sealed class LeaderChangeTests : IAsyncLifetime, IDisposable
 {
     private readonly HookServer _web = new();
@@ -23,7 +23,7 @@ public sealed class LeaderChangeTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task What_leaders_have_told_their_successors_tell_again_only_where_nobody_could_record_it()
     {
-        // The receiver has heard of it, and its leader dies before it knows that.
+        // The receiver gets the notification, but the leader dies before it sees the response.
         _web.Arrived = async body =>
         {
             if (body.Contains("Source one", StringComparison.Ordinal))
@@ -36,12 +36,13 @@ public sealed class LeaderChangeTests : IAsyncLifetime, IDisposable
         await PassUntilAsync(() => Times("one") == 2);
         await StartAllAsync();
 
-        // What was recorded is told once, however many leaders follow.
+        // A recorded notification is sent only once, however many leaders follow.
         await BreakAsync("two");
         await PassUntilAsync(() => Times("two") == 1 && IsRecorded("two"));
         await KillLeaderAsync();
 
-        // What has just begun when its leader dies is told by the next one, also to a server that is away meanwhile.
+        // An alert that is undelivered when the leader dies is sent by the next leader, even if the server was down in the
+        // meantime.
         _web.Answer = (503, "closed for the night");
         await BreakAsync("three");
         await PassUntilAsync(() => Times("three") > 0);
@@ -55,7 +56,7 @@ public sealed class LeaderChangeTests : IAsyncLifetime, IDisposable
         Assert.Equal((2, 1, refused + 1), (Times("one"), Times("two"), Times("three")));
     }
 
-    /// <summary>A list of machines that is not there.</summary>
+    /// <summary>Raises an alert by adding a discovery source whose file does not exist.</summary>
     private async Task BreakAsync(string name) => await (await _land.LeaderAsync()).SetAsync($"pryvd.discovery.{name}", """{"file": "/no/such/file", "every": "1s"}""");
 
     private int Times(string name) => _web.Requests.Count(request => request.Body.Contains($"Source {name} of machines", StringComparison.Ordinal));

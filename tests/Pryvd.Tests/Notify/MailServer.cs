@@ -6,7 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Pryvd.Tests.Notify;
 
-/// <summary>As much of a mail server as takes a mail.</summary>
+/// <summary>A minimal SMTP server that records the mail it receives.</summary>
 internal sealed class MailServer : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
@@ -20,7 +20,7 @@ internal sealed class MailServer : IDisposable
 
     public string Address => $"{_listener.LocalEndpoint}";
 
-    /// <summary>Whole mails with their heads, the newest last.</summary>
+    /// <summary>Received mails with their headers, oldest first.</summary>
     public IReadOnlyList<string> Mails
     {
         get
@@ -32,10 +32,10 @@ internal sealed class MailServer : IDisposable
         }
     }
 
-    /// <summary>What it says to a recipient.</summary>
+    /// <summary>The reply to the RCPT command.</summary>
     public string OfRecipient { get; set; } = "250 ok";
 
-    /// <summary>It offers TLS with a certificate that it made itself, as Debian's mail servers do.</summary>
+    /// <summary>Whether the server offers STARTTLS with a self-signed certificate, as Debian's mail servers do.</summary>
     public bool OffersTls { get; set; }
 
     public void Dispose() => _listener.Dispose();
@@ -56,12 +56,12 @@ internal sealed class MailServer : IDisposable
             }
             catch (Exception end) when (end is IOException or System.Security.Authentication.AuthenticationException)
             {
-                // The client went away, as one does that does not trust the certificate.
+                // The client disconnected, for example because it does not trust the certificate.
             }
         }
     }
 
-    /// <returns>Whether the client wants to go on over TLS.</returns>
+    /// <returns>True if the client requested STARTTLS.</returns>
     private async Task<bool> TalkAsync(Stream stream, string? greeting, string abilities)
     {
         using var reader = new StreamReader(stream, leaveOpen: true);
@@ -98,7 +98,12 @@ internal sealed class MailServer : IDisposable
 
         if (line != "DATA")
         {
-            return line == "QUIT" ? "221 bye" : line == "STARTTLS" ? "220 go on" : line.StartsWith("AUTH", StringComparison.Ordinal) ? "235 welcome" : "250 ok";
+            return line switch
+            {
+                "QUIT" => "221 bye",
+                "STARTTLS" => "220 go on",
+                _ => line.StartsWith("AUTH", StringComparison.Ordinal) ? "235 welcome" : "250 ok",
+            };
         }
 
         await writer.WriteLineAsync("354 go on");

@@ -10,7 +10,7 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Notify;
 
-/// <summary>V7: a leader with real servers.</summary>
+/// <summary>V7: a leader sends notifications to real web and mail servers.</summary>
 public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDisposable
 {
     private readonly HookServer _web = new();
@@ -107,7 +107,7 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
     public async Task Mail_is_delivered_and_a_refusal_is_told_in_the_words_of_the_server()
     {
         await SetAsync("mail", $$"""{"mail": "ops@example.com", "server": "{{_mail.Address}}", "from": "pryvd@example.com"}""");
-        Assert.EndsWith("took the mail: queued as 42", (await Receivers.TestReceiverAsync(new TestReceiverRequest { Name = "mail" }, Ask.InTime)).Answer, StringComparison.Ordinal);
+        Assert.EndsWith("accepted the mail: queued as 42", (await Receivers.TestReceiverAsync(new TestReceiverRequest { Name = "mail" }, Ask.InTime)).Answer, StringComparison.Ordinal);
         Assert.Contains("Subject: [demo] Test\n", Assert.Single(_mail.Mails), StringComparison.Ordinal);
 
         _mail.OfRecipient = "550 nobody here is called ops";
@@ -116,7 +116,7 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
         Assert.Contains("nobody here is called ops", refused.Answer, StringComparison.Ordinal);
     }
 
-    /// <summary>It made its certificate itself, which says nothing about who it is.</summary>
+    /// <summary>A local mail server usually has a self-signed certificate, which proves nothing about its identity.</summary>
     [Fact]
     public async Task The_mail_server_of_this_machine_needs_no_certificate_from_an_authority()
     {
@@ -125,13 +125,13 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
 
         var reply = await Receivers.TestReceiverAsync(new TestReceiverRequest { Name = "mail" }, Ask.InTime);
 
-        Assert.EndsWith("took the mail: queued as 42", reply.Answer, StringComparison.Ordinal);
+        Assert.EndsWith("accepted the mail: queued as 42", reply.Answer, StringComparison.Ordinal);
         Assert.Single(_mail.Mails);
     }
 
     [Theory]
-    [InlineData(SocketError.HostNotFound, "the name smtp.example cannot be looked up")]
-    [InlineData(SocketError.TryAgain, "the name smtp.example cannot be looked up")]
+    [InlineData(SocketError.HostNotFound, "the host name smtp.example cannot be resolved")]
+    [InlineData(SocketError.TryAgain, "the host name smtp.example cannot be resolved")]
     [InlineData(SocketError.ConnectionRefused, "Connection refused")]
     public void A_server_whose_name_cannot_be_looked_up_is_named(SocketError problem, string expected) =>
         Assert.Equal(expected, Pryvd.Notify.Sending.Answer.Why(new SocketException((int)problem), "smtp.example"));
@@ -147,7 +147,7 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
     public async Task A_setting_that_cannot_work_is_refused_when_it_is_made(string setting, string reason) =>
         Assert.Contains(reason, (await Ask.RefusedAsync(StatusCode.InvalidArgument, () => SetAsync("wrong", setting))).Status.Detail, StringComparison.Ordinal);
 
-    /// <summary>The clock runs fast here.</summary>
+    /// <summary>This test advances the clock manually.</summary>
     [Fact]
     public async Task The_leader_tells_what_status_says_tries_again_and_says_when_it_cannot()
     {
@@ -157,21 +157,21 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
         await SetAsync("alive", $$"""{"alive": "{{_web.Address}}/alive"}""");
         await Node.Vars.SetVarsAsync(Ask.Set("cluster", "pryvd.discovery.night", """{"file": "/no/such/file", "every": "1s"}"""), Ask.InTime);
 
-        await PassUntilAsync(() => _mail.Mails.Any(mail => mail.Contains("Messages to night are not delivered", StringComparison.Ordinal)));
+        await PassUntilAsync(() => _mail.Mails.Any(mail => mail.Contains("Notifications to night are failing", StringComparison.Ordinal)));
         Assert.Contains((await Status()).Notices, notice => notice.Contains("closed for the night", StringComparison.Ordinal));
 
         _web.Answer = (200, "");
-        await PassUntilAsync(async () => !(await Status()).Notices.Any(notice => notice.Contains("Messages to night", StringComparison.Ordinal)));
+        await PassUntilAsync(async () => !(await Status()).Notices.Any(notice => notice.Contains("Notifications to night", StringComparison.Ordinal)));
         Assert.Contains("Source night of machines", Told("/night"), StringComparison.Ordinal);
         Assert.Contains(_web.Requests, request => request.Path == "/alive");
 
         await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = "cluster", Key = "pryvd.discovery.night" }, Ask.InTime);
-        await PassUntilAsync(() => Told("/night").Contains("OVER", StringComparison.Ordinal));
+        await PassUntilAsync(() => Told("/night").Contains("RESOLVED", StringComparison.Ordinal));
         await Node.Vars.DeleteVarAsync(new DeleteVarRequest { Scope = "cluster", Key = "pryvd.notify.night" }, Ask.InTime);
         await Within.UntilAsync(() => !Node.Session.Store.Read().State.Told.ContainsKey("night"));
     }
 
-    /// <summary>Its value was sealed for another variable, as after a restore that went wrong.</summary>
+    /// <summary>The setting is sealed for another variable, as it could be after a failed restore.</summary>
     [Fact]
     public async Task A_receiver_whose_setting_cannot_be_read_is_named_everywhere_until_it_is_set_again()
     {
@@ -179,7 +179,7 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
         var foreign = Node.Session.Store.Read().State.Vars.Find(new VarName(VarScope.Cluster, "pryvd.notify.watcher"))!.Sealed;
         await LeaderCalls.ProposeAsync(Node.Session, Make.Envelope(envelope => envelope.SetVars = new SetVars { Writes = { new VarWrite { Scope = "cluster", Key = "pryvd.notify.blind", Sealed = foreign } } }).At(Node.Session.Time.NowMs));
 
-        await PassUntilAsync(() => Told("/watcher").Contains("blind is told nothing: its setting cannot be read", StringComparison.Ordinal));
+        await PassUntilAsync(() => Told("/watcher").Contains("blind receives no notifications: its setting cannot be read", StringComparison.Ordinal));
         Assert.Contains((await Status()).Notices, notice => notice.Contains("pryvd var set pryvd.notify.blind=", StringComparison.Ordinal));
         var listed = (await Receivers.ListReceiversAsync(new ListReceiversRequest(), Ask.InTime)).Receivers;
         Assert.Contains("cannot be read", listed.Single(receiver => receiver.Name == "blind").Problem, StringComparison.Ordinal);
@@ -206,7 +206,7 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
         var soon = Node.Clock.Passed + TimeSpan.FromMinutes(5);
         await PassUntilAsync(() => Node.Clock.Passed > soon);
         Assert.Equal("", Told("/quiet"));
-        Assert.Contains((await Status()).Notices, notice => notice.StartsWith("No messages of machine are sent for ", StringComparison.Ordinal));
+        Assert.Contains((await Status()).Notices, notice => notice.StartsWith("Notifications about machine are silenced for another ", StringComparison.Ordinal));
         await PassUntilAsync(() => Told("/quiet").Contains("Source repairs of machines", StringComparison.Ordinal));
         Assert.InRange(Node.Clock.Passed - soon, TimeSpan.FromMinutes(4), TimeSpan.FromMinutes(30));
 
@@ -236,7 +236,7 @@ public sealed class ReceiverTests(OneNode cluster) : IClassFixture<OneNode>, IDi
         }
         catch (OperationCanceledException)
         {
-            var said = Node.Log.Lines.Where(line => line.Contains("essage", StringComparison.Ordinal) || line.Contains("was told", StringComparison.Ordinal)).TakeLast(30);
+            var said = Node.Log.Lines.Where(line => line.Contains("notifi", StringComparison.OrdinalIgnoreCase)).TakeLast(30);
             Assert.Fail($"{string.Join('\n', said)}\n{string.Join('\n', (await Status()).Notices)}\n{Node.Session.Store.Read().State.Told.Count} told, {_mail.Mails.Count} mails: {string.Join('\n', _mail.Mails)}");
         }
     }

@@ -5,15 +5,14 @@ using Pryvd.Notify.Sending;
 
 namespace Pryvd.Tests.Notify;
 
-/// <summary>V7: a night with 500 things wrong, as each service gets it.</summary>
+/// <summary>V7: the notification that each service gets when 500 alerts fire together.</summary>
 public sealed class StormTests : IDisposable
 {
     private readonly HookServer _web = new();
 
     public void Dispose() => _web.Dispose();
 
-    /// <param name="form">Of the receiver.</param>
-    /// <param name="most">Characters that the service takes.</param>
+    /// <summary>Each case gives a receiver format and the maximum number of characters that its service accepts.</summary>
     [Theory]
     [InlineData("slack", 40_000)]
     [InlineData("discord", 2_300)]
@@ -33,11 +32,11 @@ public sealed class StormTests : IDisposable
         Assert.True(answer.IsDone, answer.Text);
         var request = Assert.Single(_web.Requests);
         Assert.InRange(request.Body.Length, 1, most);
-        Assert.Contains("500 things need a look, 499 of them do not serve", request.Title ?? request.Body, StringComparison.Ordinal);
+        Assert.Contains("500 new alerts, including 499 outages", request.Title ?? request.Body, StringComparison.Ordinal);
         Assert.All(["batch, 498 times: batch/0 is crash_loop", "database/0 is crash_loop", "backup of shop/0 failed"], part => Assert.Contains(part, request.Body, StringComparison.Ordinal));
     }
 
-    /// <summary>Telegram and others refuse a whole message that is longer.</summary>
+    /// <summary>Telegram and other services reject a message that exceeds their limit.</summary>
     [Fact]
     public async Task A_template_gets_no_more_text_than_chats_take()
     {

@@ -6,7 +6,10 @@ using Pryvd.Notify;
 
 namespace Pryvd.Tests.Notify;
 
-/// <summary>V7: people hear of what lasts and of its end, through bad nights, dead leaders and servers that are down, and are not flooded.</summary>
+/// <summary>
+/// V7: operators are notified of lasting alerts and of their resolution without being flooded, even when leaders die or the
+/// receiving server is down.
+/// </summary>
 public sealed class TellingTests
 {
     private static readonly TimeSpan Step = TimeSpan.FromSeconds(5);
@@ -28,7 +31,7 @@ public sealed class TellingTests
         night.Pass(TimeSpan.FromMinutes(2));
 
         Assert.Equal(2, night.Letters.Count);
-        Assert.Equal("[prod] Over: web/0", night.Letters[1].Title);
+        Assert.Equal("[prod] Resolved: web/0", night.Letters[1].Title);
         Assert.Contains("- web/0, after 31 min\n", night.Letters[1].Text, StringComparison.Ordinal);
         Assert.Empty(night.Recorded.Open);
     }
@@ -85,7 +88,7 @@ public sealed class TellingTests
 
         Enumerable.Range(0, 500).ToList().ForEach(number => night.Mend($"web/{number}"));
         night.Pass(TimeSpan.FromMinutes(20));
-        Assert.Equal("[prod] All is well again", night.Letters[^1].Title);
+        Assert.Equal("[prod] All alerts resolved", night.Letters[^1].Title);
     }
 
     [Fact]
@@ -103,7 +106,7 @@ public sealed class TellingTests
 
         var letter = Assert.Single(night.Letters);
         Assert.Contains("web/0, after ", letter.Text, StringComparison.Ordinal);
-        Assert.Contains("could not be told earlier", letter.Text, StringComparison.Ordinal);
+        Assert.Contains("could not be sent earlier", letter.Text, StringComparison.Ordinal);
         Assert.Empty(night.Recorded.Problem);
     }
 
@@ -123,7 +126,7 @@ public sealed class TellingTests
         Assert.Contains("- web/1, after ", Assert.Single(night.Letters).Text, StringComparison.Ordinal);
     }
 
-    /// <summary>The model is what a patient reader of all messages believes.</summary>
+    /// <summary>The model is the set of alerts that a reader of all notifications would consider active.</summary>
     [Fact]
     public void Through_any_night_a_reader_of_all_messages_knows_in_the_end_what_is_wrong() => Check.One(
         Config.QuickThrowOnFailure.WithMaxTest(60),
@@ -157,7 +160,7 @@ public sealed class TellingTests
             Assert.Empty(night.Untold());
         }));
 
-    /// <summary>A cluster with one receiver, and time that passes in steps.</summary>
+    /// <summary>A simulated cluster with one receiver, in which time advances in steps.</summary>
     private sealed class Night
     {
         private static readonly TimeSpan RecordedBy = Matters.Lasts + Telling.RecordsAfter + (4 * Step);
@@ -199,14 +202,14 @@ public sealed class TellingTests
             }
         }
 
-        /// <summary>Whatever the former leader had not recorded is gone.</summary>
+        /// <summary>Anything that the previous leader had not recorded is lost.</summary>
         public void ChangeLeader()
         {
             _leaders.Add(Now);
             (_matters, _telling) = (new Matters(), new Telling(Recorded));
         }
 
-        /// <summary>What lasted under one leader for long enough, and is in no message.</summary>
+        /// <summary>Returns the alerts that lasted long enough under one leader but appear in no notification.</summary>
         public IEnumerable<(string Name, TimeSpan From, TimeSpan To)> Untold() => _past
             .Where(item => item.To - item.From > Matters.Lasts + (2 * Step) && !_leaders.Exists(change => change >= item.From && change <= item.From + RecordedBy))
             .Where(item => !_letters.Exists(sent => sent.At >= item.From && sent.Letter.Begun.Select(notice => notice.Key).Concat(sent.Letter.Over.Select(ended => ended.Key)).Any(key => Notice.NameOf(key) == item.Name)))

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 
 namespace Pryvd.Tests.Outside;
 
-/// <summary>A gRPC client that this project did not write, run as a process of its own.</summary>
+/// <summary>A third-party gRPC client that runs as a separate process.</summary>
 internal sealed record OutsideClient(string Program, string Script, string[] Probe)
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(90);
@@ -13,7 +13,7 @@ internal sealed record OutsideClient(string Program, string Script, string[] Pro
     public static readonly OutsideClient Node = new(
         "node", Source("node/client.js"), ["-e", $"process.chdir('{Source("node")}'); require('@grpc/grpc-js')"]);
 
-    /// <summary>Null when the client can run here, otherwise why it cannot.</summary>
+    /// <summary>Returns why the client cannot run on this machine, or null if it can.</summary>
     public string? MissingReason()
     {
         try
@@ -27,7 +27,7 @@ internal sealed record OutsideClient(string Program, string Script, string[] Pro
         }
     }
 
-    /// <summary>Runs the client against a daemon's socket; what it prints is the message of a failure.</summary>
+    /// <summary>Runs the client against a daemon's socket. If it fails, its output becomes the assertion message.</summary>
     public async Task AssertPassesAsync(string socket, int checks)
     {
         var (exitCode, output) = await RunAsync([Script, socket]);

@@ -1,6 +1,8 @@
 namespace Pryvd.Tests.Outside;
 
-/// <summary>A test that needs an outside client: skipped with the reason where there is none, unless PRYVD_REQUIRE_ALL=1.</summary>
+/// <summary>
+/// Marks a test that needs a third-party client. The test is skipped if the client is missing, unless PRYVD_REQUIRE_ALL=1.
+/// </summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class OutsideClientFactAttribute : FactAttribute
 {

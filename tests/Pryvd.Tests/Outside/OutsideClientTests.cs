@@ -2,7 +2,10 @@ using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Outside;
 
-/// <summary>The public API before gRPC clients that others wrote: calls, streams, deadlines, refusals, limits, gzip, health, reflection.</summary>
+/// <summary>
+/// Tests the public API with third-party gRPC clients: calls, streams, deadlines, rejections, limits, gzip, health and
+/// reflection.
+/// </summary>
 public sealed class OutsideClientTests(OneNode cluster) : IClassFixture<OneNode>
 {
     [OutsideClientFact(OutsideLanguage.Python)]

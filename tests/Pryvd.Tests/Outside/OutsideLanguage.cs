@@ -1,6 +1,6 @@
 namespace Pryvd.Tests.Outside;
 
-/// <summary>Where the outside clients come from.</summary>
+/// <summary>The language of a third-party client.</summary>
 internal enum OutsideLanguage
 {
     Python,

@@ -3,10 +3,10 @@ using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Outside;
 
-/// <summary>Runs a program that this project did not write.</summary>
+/// <summary>Runs a third-party program.</summary>
 internal static class OutsideProgram
 {
-    /// <returns>What it printed. A failure has that as its message.</returns>
+    /// <returns>The standard output. If the program fails, its output becomes the assertion message.</returns>
     public static async Task<string> RunAsync(string program, IEnumerable<string> arguments, string input = "")
     {
         var start = new ProcessStartInfo(program, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true };
@@ -16,7 +16,7 @@ internal static class OutsideProgram
         await process.StandardInput.WriteAsync(input);
         process.StandardInput.Close();
         await process.WaitForExitAsync().WaitAsync(Within.Patience);
-        Assert.True(process.ExitCode == 0, $"{program} ended with {process.ExitCode}: {await errors}{await output}");
+        Assert.True(process.ExitCode == 0, $"{program} exited with code {process.ExitCode}: {await errors}{await output}");
         return await output;
     }
 }

@@ -1,11 +1,13 @@
 namespace Pryvd.Tests.Outside;
 
-/// <summary>A test that needs a program of others: skipped with the reason where it is missing, unless PRYVD_REQUIRE_ALL=1.</summary>
+/// <summary>
+/// Marks a test that needs a third-party program. The test is skipped if the program is missing, unless PRYVD_REQUIRE_ALL=1.
+/// </summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class ProgramFactAttribute : FactAttribute
 {
-    /// <param name="program">Its name.</param>
-    /// <param name="asRoot">Whether only root can do what the test does.</param>
+    /// <param name="program">The name of the executable to find in PATH.</param>
+    /// <param name="asRoot">Whether the test requires root.</param>
     public ProgramFactAttribute(string program, bool asRoot = false)
     {
         var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':');

@@ -17,22 +17,25 @@ using Member = Pryv.Consensus.Membership.Member;
 
 namespace Pryvd.Tests.PeerPort;
 
-/// <summary>G6, invariants 1 and 10: what is said on a link is a message of a member of this cluster and epoch, or is refused with a reason.</summary>
+/// <summary>
+/// G6, invariants 1 and 10: a link accepts only messages from a member of this cluster and epoch, and refuses anything else with
+/// a reason.
+/// </summary>
 public sealed class MessageLinkTests
 {
     private static readonly MemberId Other = new(0xABC);
 
     public static TheoryData<string, int, string> Openings => new()
     {
-        { "another cluster", (int)StatusCode.FailedPrecondition, "of another" },
+        { "another cluster", (int)StatusCode.FailedPrecondition, "belongs to another cluster" },
         { "an older epoch", (int)StatusCode.FailedPrecondition, "epoch" },
         { "an older epoch and version", (int)StatusCode.FailedPrecondition, "epoch" },
-        { "a newer epoch", (int)StatusCode.Unavailable, "still of epoch" },
+        { "a newer epoch", (int)StatusCode.Unavailable, "still in epoch" },
         { "an older version", (int)StatusCode.FailedPrecondition, "protocol version 0" },
         { "a newer version", (int)StatusCode.FailedPrecondition, "protocol version 99" },
-        { "nonsense", (int)StatusCode.Internal, "no message" },
-        { "too long", (int)StatusCode.Internal, "1024 are taken" },
-        { "a negative length", (int)StatusCode.Internal, "1024 are taken" },
+        { "nonsense", (int)StatusCode.Internal, "Malformed message" },
+        { "too long", (int)StatusCode.Internal, "the limit is 1024" },
+        { "a negative length", (int)StatusCode.Internal, "the limit is 1024" },
     };
 
     [Theory]
@@ -48,7 +51,7 @@ public sealed class MessageLinkTests
         Assert.Equal((status, true), (answer.Status, answer.Message.Contains(reason, StringComparison.Ordinal)));
         Assert.Equal(opening.StartsWith("an older epoch", StringComparison.Ordinal) ? session.Epoch.Value : 0, answer.NewerEpoch);
 
-        // A member's word that a newer epoch has begun is one that ends it.
+        // Only a member's report of a newer epoch ends the session.
         Assert.True(opening == "a newer epoch" || !session.Runner.Ended.IsCompleted);
     }
 
@@ -85,12 +88,13 @@ public sealed class MessageLinkTests
         await link.WriteAsync([.. opening, .. LengthOf(message.Length), .. message, .. LengthOf(PeerProtocol.MaxMessageBytes + 1)]);
 
         Assert.Equal((int)StatusCode.OK, (await link.AnswerAsync()).Status);
-        Assert.Contains($"{PeerProtocol.MaxMessageBytes} are taken", (await link.AnswerAsync()).Message, StringComparison.Ordinal);
+        Assert.Contains($"the limit is {PeerProtocol.MaxMessageBytes}", (await link.AnswerAsync()).Message, StringComparison.Ordinal);
     }
 
     /// <summary>
-    /// Who was away while members changed has an old configuration. A leader that it does not name is answered, or it could never bring it up to date;
-    /// and still after the next configuration, which may not name it either.
+    /// A node that was down during membership changes has an old configuration. It must answer a leader that this configuration
+    /// does not list, or it could never catch up. This still holds after the next configuration, which may not list the leader
+    /// either.
     /// </summary>
     [Fact]
     public async Task A_member_that_is_not_in_our_configuration_is_answered_where_it_says()
@@ -111,7 +115,10 @@ public sealed class MessageLinkTests
         Assert.True(answer.Connected);
     }
 
-    /// <summary>Its address changed while no leader could write that down: it is answered where it says it is, and the others are told.</summary>
+    /// <summary>
+    /// The member's address changed while no leader could record it. Replies go to the new address, and other nodes are told
+    /// about it.
+    /// </summary>
     [Fact]
     public async Task A_member_that_calls_from_elsewhere_is_answered_there_and_others_hear_where_it_is()
     {
@@ -140,7 +147,7 @@ public sealed class MessageLinkTests
         var answering = link.AnswerAsync();
         await Within.UntilAsync(async () =>
         {
-            // The leader takes a member away again whose node nobody knows.
+            // Adds the member repeatedly, because the leader removes members whose node is unknown.
             await session.Runner.ChangeAsync([new MemberChange.Put(new Member(Other, "somebody", "127.0.0.1:1", MemberRole.Learner))]);
             await link.SendAsync([PreVoteOf(session)]);
             return answering.IsCompleted;

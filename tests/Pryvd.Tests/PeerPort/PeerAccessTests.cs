@@ -10,7 +10,7 @@ using Pryvd.Tests.Sessions;
 
 namespace Pryvd.Tests.PeerPort;
 
-/// <summary>G6: a verdict on a certificate holds for the membership that it was made in.</summary>
+/// <summary>G6: the result of a certificate check is valid only for the cluster membership in which it was made.</summary>
 public sealed class PeerAccessTests
 {
     [Fact]
@@ -37,7 +37,9 @@ public sealed class PeerAccessTests
         Assert.Equal(ours.Session.ClusterId, (await HelloAsync(channel)).ClusterId);
     }
 
-    /// <summary>One connection throughout: it is the server's memory of it that is looked at.</summary>
+    /// <summary>
+    /// Uses a single connection throughout, because the test checks the server's cached result for that connection.
+    /// </summary>
     private static GrpcChannel Channel(Machine from, Machine to) => GrpcChannel.ForAddress($"https://{to.Host.Address}", new GrpcChannelOptions
     {
         HttpHandler = GrpcTransport.MutualTls(() => from.Session.Identity.Certificate, (_, _, _, _) => true),

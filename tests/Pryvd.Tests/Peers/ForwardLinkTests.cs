@@ -10,7 +10,9 @@ using Actor = Pryvd.Model.Actor;
 
 namespace Pryvd.Tests.Peers;
 
-/// <summary>Invariants 5 and 10: a call that was handed to the leader is answered, given up in time, or refused with a reason.</summary>
+/// <summary>
+/// Invariants 5 and 10: a call that is forwarded to the leader is answered, times out, or is refused with a reason.
+/// </summary>
 public sealed class ForwardLinkTests
 {
     private const string Set = "/pryv.v1.Vars/SetVars";
@@ -38,7 +40,7 @@ public sealed class ForwardLinkTests
         var spokenFor = await AskAsync(node, new ForwardRequest { Method = "/pryv.internal.v1.Peer/ReportAgent", Request = other });
 
         Assert.Equal((int)StatusCode.Unimplemented, unknown.Status);
-        Assert.Equal(((int)StatusCode.PermissionDenied, true), (spokenFor.Status, spokenFor.Message.Contains("only for itself", StringComparison.Ordinal)));
+        Assert.Equal(((int)StatusCode.PermissionDenied, true), (spokenFor.Status, spokenFor.Message.Contains("for itself", StringComparison.Ordinal)));
     }
 
     [Theory]
@@ -56,7 +58,7 @@ public sealed class ForwardLinkTests
             await LinkRecords.FirstAsync(System.IO.Pipelines.PipeReader.Create(stream), LinkRecords.MaxAnswerBytes, deadline.Token));
 
         Assert.Equal((0, (int)StatusCode.Internal), (answer.Id, answer.Reply.Status));
-        Assert.Contains("no message", answer.Reply.Message, StringComparison.Ordinal);
+        Assert.Contains("Malformed message", answer.Reply.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -99,7 +101,7 @@ public sealed class ForwardLinkTests
         return new ForwardRequest { Method = Set, Request = request.ToByteString(), Actor = ActorMessage.Of(new Actor("n1", 0, 1)) };
     }
 
-    /// <summary>A connection that takes everything and says nothing.</summary>
+    /// <summary>A connection that accepts all writes and never responds.</summary>
     private sealed class Silence : MemoryStream
     {
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)

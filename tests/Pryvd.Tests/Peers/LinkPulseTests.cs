@@ -3,7 +3,7 @@ using Pryvd.Peers.Links;
 
 namespace Pryvd.Tests.Peers;
 
-/// <summary>M8: a process that is frozen takes nothing, whatever the kernel of its machine acknowledges.</summary>
+/// <summary>M8: a frozen process receives no messages, even though its kernel still acknowledges the packets.</summary>
 public sealed class LinkPulseTests
 {
     private readonly LinkPulse _pulse = new(openedAt: At(0));

@@ -6,7 +6,9 @@ using Pryvd.Peers.Links;
 
 namespace Pryvd.Tests.Peers;
 
-/// <summary>Invariant 10: records come out as they went in, however the network cut them, and a length that is none is refused at once.</summary>
+/// <summary>
+/// Invariant 10: records are read back unchanged however the network splits them, and an invalid length is refused immediately.
+/// </summary>
 public sealed class LinkRecordsTests
 {
     private const int Most = 1000;

@@ -7,7 +7,7 @@ using Pryvd.Peers.Links;
 
 namespace Pryvd.Tests.Peers;
 
-/// <summary>Invariant 10: a connection that is full holds up nobody, and what it takes it takes in order.</summary>
+/// <summary>Invariant 10: a full connection blocks no caller, and messages are written in order.</summary>
 public sealed class LinkWriterTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -54,7 +54,7 @@ public sealed class LinkWriterTests
 
     private static Message MessageOf(long id) => new Message.ReadIndex(new MemberId(1), new MemberId(2), new Term(3), id);
 
-    /// <summary>Takes every third write or so at once, and the others a moment later, on another thread.</summary>
+    /// <summary>Completes about one write in three synchronously, and the others later on another thread.</summary>
     private sealed class SlowStream(Random random) : MemoryStream
     {
         private readonly Lock _gate = new();

@@ -5,7 +5,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Peers;
 
-/// <summary>M2: the peers' addresses are a memory aid; a damaged one must not keep a node from starting.</summary>
+/// <summary>M2: the file of peer addresses is only a cache, so a damaged file must not keep a node from starting.</summary>
 public sealed class PeerBookTests
 {
     [Theory]

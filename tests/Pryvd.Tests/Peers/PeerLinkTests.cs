@@ -10,7 +10,7 @@ using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Peers;
 
-/// <summary>M2: a member that comes back waits for the link of the leader.</summary>
+/// <summary>M2: a restarted member depends on the leader's link reconnecting.</summary>
 public sealed class PeerLinkTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -74,7 +74,7 @@ public sealed class PeerLinkTests
         await second.Stream.Written.WaitAsync(Patience);
         await NextAsync(LinkPulse.Patience);
 
-        // A message that the connection before still takes is lost with it: Raft repeats it, and so does this.
+        // A message that goes to the old connection is lost. Raft would resend it, so the test does too.
         async Task<(Silence Stream, CancellationTokenSource Over)> NextAsync(TimeSpan passing)
         {
             (Silence Stream, CancellationTokenSource Over) next = default;
@@ -93,13 +93,13 @@ public sealed class PeerLinkTests
     private static PeerLink NewLink(Func<CancellationToken, Task<OpenLink>> dial, TimeProvider clock) =>
         new("other", id => id, dial, _ => new LinkOpening(), new PeerNotices(), _ => { }, 16, clock, NullLogger.Instance);
 
-    /// <summary>A connection that takes everything and says nothing.</summary>
+    /// <summary>A connection that accepts all writes and never responds.</summary>
     private sealed class Silence : MemoryStream
     {
         private readonly TaskCompletionSource _messages = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private int _writes;
 
-        /// <summary>Ends when a message has followed the opening.</summary>
+        /// <summary>Completes when the first message after the opening has been written.</summary>
         public Task Written => _messages.Task;
 
         public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
@@ -119,7 +119,7 @@ public sealed class PeerLinkTests
         }
     }
 
-    /// <summary>Pauses of up to 20 ms are over at once, longer ones never.</summary>
+    /// <summary>Delays of up to 20 ms elapse normally; longer delays never end.</summary>
     private sealed class ShortPausesOnly : TimeProvider
     {
         public TaskCompletionSource LongPause { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

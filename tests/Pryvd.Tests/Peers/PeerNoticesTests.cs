@@ -3,7 +3,7 @@ using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Peers;
 
-/// <summary>V4: the log warns of peers that stay away, and not of each restart.</summary>
+/// <summary>V4: the log warns about peers that stay unreachable, but not about every restart.</summary>
 public sealed class PeerNoticesTests
 {
     private static readonly PeerNotice Away = new("connection refused", Refused: false, Denied: false);

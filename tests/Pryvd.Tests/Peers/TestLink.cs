@@ -7,16 +7,16 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Tests.Peers;
 
-/// <summary>A link to a node's peer port, opened and spoken on byte by byte, as only a test would.</summary>
+/// <summary>A raw link to a node's peer port, on which a test can write arbitrary bytes.</summary>
 internal sealed class TestLink(SslStream stream) : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    /// <summary>Under the node's own certificate, so that it is one of its cluster.</summary>
+    /// <summary>Connects with the node's own certificate, so that the link is accepted as part of the cluster.</summary>
     public static async Task<TestLink> DialAsync(ClusterSession session, string address) =>
         new((SslStream)(await session.Channels.LinkAsync(session.NodeId, address, PeerProtocol.Messages, CancellationToken.None)).Stream);
 
-    /// <summary>Dialled, and opened as it should be.</summary>
+    /// <summary>Connects and sends a valid opening.</summary>
     public static async Task<TestLink> OpenAsync(MemberSession session, string address)
     {
         var link = await DialAsync(session, address);
@@ -42,7 +42,7 @@ internal sealed class TestLink(SslStream stream) : IAsyncDisposable
         }
         catch (IOException)
         {
-            // Refused before all was said.
+            // The peer refused the link before everything was written.
         }
     }
 
@@ -55,7 +55,7 @@ internal sealed class TestLink(SslStream stream) : IAsyncDisposable
         return LinkAnswer.Parser.ParseFrom(record);
     }
 
-    /// <summary>Says that nothing more comes, and returns when the other side has taken it all or refused.</summary>
+    /// <summary>Shuts down the sending side and waits until the peer has read everything or refused it.</summary>
     public async Task FinishAsync()
     {
         try
@@ -65,7 +65,7 @@ internal sealed class TestLink(SslStream stream) : IAsyncDisposable
         }
         catch (IOException)
         {
-            // Closed already.
+            // The link is already closed.
         }
     }
 

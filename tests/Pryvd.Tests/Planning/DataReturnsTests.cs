@@ -7,7 +7,10 @@ using Pryvd.Planning;
 
 namespace Pryvd.Tests.Planning;
 
-/// <summary>S8: with <c>rollback: data</c> a new version begins only when a copy of the data is kept, and after its failure the former one waits for that copy.</summary>
+/// <summary>
+/// S8: with <c>rollback: data</c> a new version starts only after a pre-update copy exists. If the version fails, the previous
+/// one waits until that copy is restored.
+/// </summary>
 public sealed class DataReturnsTests
 {
     private static readonly InstanceId Db = new("db", 0);
@@ -38,23 +41,23 @@ public sealed class DataReturnsTests
         _world.SetStatus(Db, InstanceState.CrashLoop, "it cannot read its data");
         _world.CarryOut(Planner.Plan(_world.Input));
         Assert.Equal(2, _world.State.Running.Components["db"].Update.Failed);
-        Assert.Contains("comes back first", Assert.Single(Planner.Plan(_world.Input).Waits).Reason, StringComparison.Ordinal);
+        Assert.Contains("is restored first", Assert.Single(Planner.Plan(_world.Input).Waits).Reason, StringComparison.Ordinal);
         Assert.Equal(2, Held.SpecVersion);
         var job = Assert.Single(DataReturns.Due(_world.State, _world.Input.StandbyOf, 0));
         Assert.Equal(JobRules.SubjectOf(Db), Assert.Single(job.Subjects));
 
-        // It may have moved to the node that kept its standby.
+        // The instance may have moved to its standby node in the meantime.
         var moved = _world.State with { Running = _world.State.Running with { Assignments = _world.State.Running.Assignments.Put(Held with { Node = Held.Standby!.Value, Standby = null }) } };
         Assert.Single(DataReturns.Due(moved, _world.Input.StandbyOf, 0));
 
-        // Both nodes may have one, from before two updates.
+        // Both nodes may have a pre-update copy, from two different updates.
         foreach (var (there, newest) in new[] { (1, 2), (3, 3) })
         {
             var report = new NodeReport { Node = Held.Node, Run = "1", Sequence = 1_000, Capacity = new NodeCapacity(8_000, 8_000), Score = 100, Applied = 1, Standbys = ImmutableDictionary<InstanceId, StandbyCopy>.Empty.Add(Db, new StandbyCopy(1, 0, "") { Kept = new KeptCopy(there, there) }) };
             Assert.Equal(new KeptCopy(newest, newest), (_world.Input with { View = _world.View.Observe(report, _world.Now) }).StandbyOf(Held)!.Kept);
         }
 
-        // A job that fails leaves the newer data where it is, so the former version goes on waiting, and the next job comes later.
+        // A failed job leaves the newer data in place, so the previous version keeps waiting and the job is retried later.
         var input = After(job with { Id = 7, State = JobState.Failed, Message = "no room" });
         Assert.Contains("job 7 could not do (no room)", Assert.Single(Planner.Plan(input).Waits).Reason, StringComparison.Ordinal);
         Assert.Empty(DataReturns.Due(input.State, input.StandbyOf, 0));
@@ -64,7 +67,7 @@ public sealed class DataReturnsTests
 
     private PlanInput After(Job job) => _world.Input with { State = _world.State with { Jobs = _world.State.Jobs.Add(job.Id, job) } };
 
-    /// <summary>The copy of one instance may take longer than another one needs to be well with the new version.</summary>
+    /// <summary>Copying one instance may take longer than another instance needs to become healthy on the new version.</summary>
     [Fact]
     public void S8_an_update_goes_on_until_the_data_of_each_instance_is_kept()
     {

@@ -4,7 +4,7 @@ using Pryvd.Planning;
 
 namespace Pryvd.Tests.Planning;
 
-/// <summary>Where an instance belongs, by looking at every node; for components without ports.</summary>
+/// <summary>Reference implementation of placement that examines every node. It supports only components without ports.</summary>
 internal static class DumbPlace
 {
     public static NodeId? Of(PlanInput input, InstanceId instance)

@@ -5,7 +5,7 @@ using Pryvd.Planning;
 
 namespace Pryvd.Tests.Planning;
 
-/// <summary>S3: which instance leaves a node that is short of resources, and where it goes.</summary>
+/// <summary>S3: which instance is moved off a node that is short of resources, and to which node.</summary>
 public sealed class InstanceReliefTests
 {
     private readonly PlanWorld _world = new();

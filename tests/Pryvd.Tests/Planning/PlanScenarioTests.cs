@@ -3,7 +3,7 @@ using Simulation.Scenarios;
 
 namespace Pryvd.Tests.Planning;
 
-/// <summary>What is planned for a small cluster, and why (R3, R4, H2, O5).</summary>
+/// <summary>Scripted scenarios that check the plans for a small cluster and their reasons (R3, R4, H2, O5).</summary>
 public sealed class PlanScenarioTests
 {
     public static TheoryData<string> Names => ScenarioFile.NamesIn(Folder());
@@ -16,7 +16,7 @@ public sealed class PlanScenarioTests
         ScenarioFile.Verify(Path.Combine(Folder(), name), lines => Output(script, lines));
     }
 
-    /// <summary>Of several commands in a block only what they tell beyond "ok".</summary>
+    /// <summary>Runs a block of commands and returns their output, collapsing all "ok" lines.</summary>
     private static List<string> Output(PlanScript script, IReadOnlyList<string> lines)
     {
         var told = lines.SelectMany(script.Run).Where(l => l != "ok").ToList();

@@ -74,19 +74,43 @@ internal sealed class PlanScript
         {
             OnEachNode = options.ContainsKey("each"),
             Replicas = Number(options.GetValueOrDefault("replicas", "1")),
-            Hooks = options.ContainsKey("position") ? new Dictionary<string, HookSpec> { [HookNames.Position] = new(["position"], 1_000) }
-                : options.ContainsKey("release") ? new Dictionary<string, HookSpec> { [HookNames.Release] = new(["migrate"], 1_000) } : new Dictionary<string, HookSpec>(),
+            Hooks = HooksOf(options),
             Priority = Number(options.GetValueOrDefault("priority", "50")),
             Ports = options.TryGetValue("ports", out var ports) ? [.. ports.Split(',').Select(PortOf)] : [],
             Schedule = options.ContainsKey("schedule") ? new ScheduleSpec("0 3 * * *", ScheduleSpec.Utc) : null,
             Constraints = options.TryGetValue("on", out var demands) ? [.. demands.Split(',').Select(DemandOf)] : [],
-            Checks = options.TryGetValue("check", out var check) ? [new CheckSpec("check", CheckKind.Command, "", "", [check], 1_000, 1_000, 1, 1, 0)] : options.ContainsKey("once") ? [RunOnce.Check] : [],
+            Checks = ChecksOf(options),
             Update = options.TryGetValue("update", out var update) ? UpdateOf(update) : null,
             Spread = options.TryGetValue("spread", out var spread) ? spread.Split(',', StringSplitOptions.RemoveEmptyEntries) : ["datacenter"],
         },
-        options.ContainsKey("stopped"), options.ContainsKey("deleting")));
+            options.ContainsKey("stopped"), options.ContainsKey("deleting")));
 
-    /// <summary>Such as canary:1,healthy:5000,verify.</summary>
+        private static Dictionary<string, HookSpec> HooksOf(Dictionary<string, string> options)
+        {
+            var hooks = new Dictionary<string, HookSpec>();
+            if (options.ContainsKey("position"))
+            {
+                hooks[HookNames.Position] = new(["position"], 1_000);
+            }
+            else if (options.ContainsKey("release"))
+            {
+                hooks[HookNames.Release] = new(["migrate"], 1_000);
+            }
+
+            return hooks;
+        }
+
+        private static CheckSpec[] ChecksOf(Dictionary<string, string> options)
+        {
+            if (options.TryGetValue("check", out var check))
+            {
+                return [new CheckSpec("check", CheckKind.Command, "", "", [check], 1_000, 1_000, 1, 1, 0)];
+            }
+
+            return options.ContainsKey("once") ? [RunOnce.Check] : [];
+        }
+
+    /// <summary>Parses a policy such as "canary:1,healthy:5000,verify".</summary>
     private static UpdatePolicy UpdateOf(string text)
     {
         var words = text.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(word => word.Split(':')).ToDictionary(pair => pair[0], pair => pair.Length > 1 ? Number(pair[1]) : 1, StringComparer.Ordinal);

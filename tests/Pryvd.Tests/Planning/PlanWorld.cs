@@ -9,7 +9,10 @@ using Pryvd.Planning;
 
 namespace Pryvd.Tests.Planning;
 
-/// <summary>A cluster as a planner sees it: records, reports and time, changed by hand; decisions are carried out as plainly as can be.</summary>
+/// <summary>
+/// A cluster as the planner sees it: records, reports and time, all controlled by the test. Decisions are applied in the simplest
+/// possible way.
+/// </summary>
 internal sealed class PlanWorld
 {
     private readonly Dictionary<NodeId, long> _sequences = [];
@@ -23,16 +26,16 @@ internal sealed class PlanWorld
 
     public LeaseBook Leases { get; set; } = LeaseBook.Begin(TimeSpan.Zero);
 
-    /// <summary>What the nodes have, by name; a node without an entry does not report.</summary>
+    /// <summary>The values that each node reports, by node name. A node without an entry does not report.</summary>
     public SortedDictionary<string, (NodeCapacity Capacity, int Score, TagSet Tags)> Reporting { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Which data is on which node, by name.</summary>
+    /// <summary>The homes that exist on each node, by node name.</summary>
     private readonly HashSet<(string Node, InstanceId Instance)> _homes = [];
 
-    /// <summary>How far copies are, as they say it.</summary>
+    /// <summary>The replication position that each replica reports.</summary>
     public Dictionary<InstanceId, long> Positions { get; } = [];
 
-    /// <summary>How standbys are, as the nodes say it that keep them.</summary>
+    /// <summary>The state of each standby, as its node reports it.</summary>
     public Dictionary<InstanceId, StandbyCopy> Copies { get; } = [];
 
     public PlanInput Input => new() { State = State, View = View, Leases = Leases, Now = Now, FreshAsOf = Now, TimeMs = (long)Now.TotalMilliseconds };
@@ -179,14 +182,16 @@ internal sealed class PlanWorld
 
     public void SetGrace(NodeId node, long graceMs) => State = State with { Running = State.Running with { Graces = State.Running.Graces.SetItem(node, graceMs) } };
 
-    /// <summary>A new leader knows nothing but what it hears from now on.</summary>
+    /// <summary>Simulates a new leader, which knows only the reports that arrive from now on.</summary>
     public void Elect()
     {
         (View, Leases) = (ClusterView.Begin(Now), LeaseBook.Begin(Now));
         Pass(TimeSpan.Zero);
     }
 
-    /// <summary>Time passes, and all nodes that report do so; a node claims what it runs under a lease, and is granted it.</summary>
+    /// <summary>
+    /// Advances time and lets every reporting node report. Each node claims the leases of its instances and is granted them.
+    /// </summary>
     public void Pass(TimeSpan time)
     {
         Now += time;
@@ -216,7 +221,7 @@ internal sealed class PlanWorld
         Leases = claims.Aggregate(Leases, (book, claim) => book.Grant(claim, report, Now, Timing.LeaseTtl));
     }
 
-    /// <summary>All that runs is well, all that shall not run has stopped, on the nodes that report.</summary>
+    /// <summary>On all reporting nodes, marks wanted instances as healthy and all others as stopped.</summary>
     public void Obey()
     {
         foreach (var held in State.Running.Assignments.All.Where(held => Reporting.ContainsKey(Input.NameOf(held.Node))).ToList())
@@ -265,11 +270,11 @@ internal sealed class PlanWorld
         }
     }
 
-    /// <summary>Obeys, plans and carries out until a plan is silent.</summary>
-    /// <returns>How many plans said something.</returns>
+    /// <summary>Converges instances, plans and applies the plan until a plan is empty.</summary>
+    /// <returns>The number of plans before the last, empty one.</returns>
     public int Settle(int most = 200) => Plans(most).Count() - 1;
 
-    /// <summary>The plans until a silent one, each carried out before the next is made.</summary>
+    /// <summary>Yields plans up to the first empty one. Each plan is applied before the next is made.</summary>
     public IEnumerable<Plan> Plans(int most = 200)
     {
         for (var round = 0; round < most; round++)

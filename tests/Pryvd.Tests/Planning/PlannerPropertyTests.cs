@@ -7,7 +7,7 @@ using Pryvd.Planning;
 
 namespace Pryvd.Tests.Planning;
 
-/// <summary>What holds of every plan, for random clusters to which random things happen (R3, R4, H2).</summary>
+/// <summary>Properties of every plan, checked on random clusters with random events (R3, R4, H2).</summary>
 public sealed class PlannerPropertyTests
 {
     private const int Happenings = 12;
@@ -58,7 +58,9 @@ public sealed class PlannerPropertyTests
         Assert.DoesNotContain(Planner.Plan(world.Input).Decisions, decision => world.State.Running.Assignments.Find(decision.Instance) is not null && waits == 0);
     });
 
-    /// <summary>R5: how many there are, and what is arranged around what runs, restarts none of those that stay.</summary>
+    /// <summary>
+    /// R5: changing the count, or settings that the process is not started with, restarts none of the remaining instances.
+    /// </summary>
     [Fact]
     public void A_change_of_what_no_run_is_started_with_touches_no_run() => ForAllWorlds((random, world) =>
     {
@@ -98,7 +100,7 @@ public sealed class PlannerPropertyTests
         Assert.Equal(Math.Min(count, Math.Min(nodes, datacenters)), inDatacenters);
     }).Check(Thorough);
 
-    /// <summary>The quick ways of the search against a look at every node.</summary>
+    /// <summary>Compares the optimized search with one that examines every node.</summary>
     [Fact]
     public void Each_place_is_the_best_that_a_look_at_every_node_finds() => Prop.ForAll(Gen.Choose(0, int.MaxValue - 1).ToArbitrary(), seed =>
     {
@@ -126,7 +128,10 @@ public sealed class PlannerPropertyTests
         Assert.DoesNotContain(Planner.Plan(world.Input).Waits, wait => DumbPlace.Of(world.Input, wait.Instance) is not null);
     }).Check(Thorough);
 
-    /// <summary>A home with data is left alone by all but a person; nothing runs twice that must not; what a node has is not exceeded.</summary>
+    /// <summary>
+    /// Asserts that the planner never moves a home with data, never runs an exclusive instance twice, and never exceeds a node's
+    /// capacity.
+    /// </summary>
     private static void HoldsWhatItMust(PlanInput before, PlanInput after)
     {
         foreach (var held in before.Running.Assignments.All)
@@ -152,7 +157,10 @@ public sealed class PlannerPropertyTests
         }
     }
 
-    /// <summary>H3, H4: one primary at most. A new one takes over from one that has ended, with a higher generation, and no copy was further or may have been.</summary>
+    /// <summary>
+    /// H3, H4: there is at most one primary. A new primary takes over only after the old one's lease has expired, has a higher
+    /// generation, and is not behind any replica that could have been ahead.
+    /// </summary>
     private static void HoldsForRoles(PlanInput before, PlanInput after, InstanceId instance)
     {
         var (then, now) = (before.Running.Assignments.PrimaryOf(instance), after.Running.Assignments.PrimaryOf(instance));
@@ -179,7 +187,7 @@ public sealed class PlannerPropertyTests
         }
     }
 
-    /// <summary>Those on nodes that cannot be told to stop.</summary>
+    /// <summary>Counts the instances on dead nodes, which cannot be told to stop.</summary>
     private static int SilentOnes(PlanInput input, Component component) =>
         input.Running.Assignments.All.Count(held => held.Instance.Component == component.Name && input.State.Nodes.Find(held.Node)?.State == NodeState.Dead);
 

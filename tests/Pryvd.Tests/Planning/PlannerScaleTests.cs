@@ -7,7 +7,10 @@ using Xunit.Abstractions;
 
 namespace Pryvd.Tests.Planning;
 
-/// <summary>G3, H2: plans stay quick as clusters grow; the benchmark shows the figures, these are bounds for a build without optimization on a busy machine.</summary>
+/// <summary>
+/// G3, H2: planning stays fast as clusters grow. The limits here allow for a debug build on a busy machine; the benchmark gives
+/// the real numbers.
+/// </summary>
 public sealed class PlannerScaleTests(ITestOutputHelper output)
 {
     [Fact]

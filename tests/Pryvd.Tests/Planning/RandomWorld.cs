@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Planning;
 
-/// <summary>Clusters and what befalls them, from one seed.</summary>
+/// <summary>Generates a random cluster and random events from one seed.</summary>
 internal sealed class RandomWorld
 {
     private static readonly string[] Datacenters = ["dc1", "dc2", "dc3"];
@@ -30,7 +30,6 @@ internal sealed class RandomWorld
 
     public PlanWorld World { get; } = new();
 
-    /// <summary>One thing happens.</summary>
     public void Befall()
     {
         switch (_random.Next(10))
@@ -47,7 +46,10 @@ internal sealed class RandomWorld
         }
     }
 
-    /// <summary>The spec with another count, order, spread, and other checks, routes and pauses: with nothing that a run is started with.</summary>
+    /// <summary>
+    /// Returns the spec with a different count, priority, spread, checks, routes, and restart and stop policies. None of these
+    /// affect how a process is started.
+    /// </summary>
     public ComponentSpec WithoutItsRun(ComponentSpec spec) => spec with
     {
         Count = _random.Next(8),

@@ -5,7 +5,7 @@ using Pryvd.Planning;
 
 namespace Pryvd.Tests.Planning;
 
-/// <summary>An instance that has run once is not run again because of its node.</summary>
+/// <summary>A completed run-once instance is not run again when its node is lost or drained.</summary>
 public sealed class RunOncePlanTests
 {
     private static readonly InstanceId Job0 = new("job", 0);

@@ -8,7 +8,7 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Planning;
 
-/// <summary>R12: what runs at set times, with the real plans and commands, and days that pass in no time.</summary>
+/// <summary>R12: scheduled runs, tested with the real planner and commands in simulated time.</summary>
 public sealed class SetTimesTests
 {
     private readonly MemoryRecords _records = MakeRunning.Cluster(2).Raised();
@@ -68,7 +68,7 @@ public sealed class SetTimesTests
         Assert.Equal("start", At("2027-01-21 03:00"));
     }
 
-    /// <summary>Invariant 12: a clock that was wrong does no harm once it is right.</summary>
+    /// <summary>Invariant 12: a wrong clock causes no lasting harm once it is corrected.</summary>
     [Fact]
     public void It_runs_again_after_the_cluster_s_time_was_years_ahead()
     {
@@ -128,11 +128,11 @@ public sealed class SetTimesTests
     }
 
     [Theory]
-    [InlineData("0 3 * *", "UTC", "is no schedule")]
-    [InlineData("@reboot", "UTC", "is no schedule")]
-    [InlineData("61 3 * * *", "UTC", "is no schedule")]
-    [InlineData("0 3 31 2 *", "UTC", "never comes")]
-    [InlineData("0 3 * * *", "Mars/Olympus", "no time zone")]
+    [InlineData("0 3 * *", "UTC", "is not a valid schedule")]
+    [InlineData("@reboot", "UTC", "is not a valid schedule")]
+    [InlineData("61 3 * * *", "UTC", "is not a valid schedule")]
+    [InlineData("0 3 31 2 *", "UTC", "is never due")]
+    [InlineData("0 3 * * *", "Mars/Olympus", "does not know the time zone")]
     public void What_can_never_work_is_refused(string at, string zone, string problem) => Assert.Contains(problem, RunTimes.Problem(new ScheduleSpec(at, zone)), StringComparison.Ordinal);
 
     private Assignment Held => _records.Assigned("job", 0);
@@ -150,7 +150,7 @@ public sealed class SetTimesTests
         }
     }
 
-    /// <summary>What is decided then.</summary>
+    /// <summary>Sets the clock, applies a plan and returns its actions.</summary>
     private string At(string time)
     {
         _now = Time(time);

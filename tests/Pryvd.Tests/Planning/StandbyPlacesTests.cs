@@ -6,7 +6,7 @@ using Pryvd.Planning;
 
 namespace Pryvd.Tests.Planning;
 
-/// <summary>S8: where standbys are kept, and when they go elsewhere.</summary>
+/// <summary>S8: where standbys are placed, and when they are moved.</summary>
 public sealed class StandbyPlacesTests
 {
     private static readonly InstanceId Db = new("db", 0);

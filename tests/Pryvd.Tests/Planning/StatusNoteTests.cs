@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Planning;
 
-/// <summary>M13: what nodes of 0.2 say and read of an instance, word for word.</summary>
+/// <summary>M13: the exact status texts that nodes of version 0.2 write and parse.</summary>
 public sealed class StatusNoteTests
 {
     [Theory]

@@ -8,13 +8,15 @@ using Pryvd.Planning;
 
 namespace Pryvd.Tests.Planning;
 
-/// <summary>S10: data stays in the datacenter, group or tag that its component names, whatever moves it.</summary>
+/// <summary>S10: no operation moves data out of the datacenter, group or tag that its component names.</summary>
 public sealed class StaysTests
 {
     private static readonly InstanceId Db = new("db", 0);
     private readonly PlanWorld _world = new();
 
-    /// <summary>The home is in a. Everything draws it to b, which has most room and is another failure domain.</summary>
+    /// <summary>
+    /// The home is in datacenter a. Placement would prefer b, which has the most capacity and is a different failure domain.
+    /// </summary>
     public StaysTests()
     {
         _world.AddNode("a1", new NodeCapacity(1_000, 1_000), "a");
@@ -37,7 +39,7 @@ public sealed class StaysTests
         Assert.Contains("--may-leave", Destinations.Of(_world.Input, Held, _world.Node("b1").Id).Problem, StringComparison.Ordinal);
         Assert.Equal("b1", Destinations.Of(_world.Input, Held with { Spec = Spec with { StaysIn = "" } }, null).Node?.Name);
 
-        // One that was taken out of the cluster says still where the data belongs.
+        // A node that was removed from the cluster still determines where the data belongs.
         _world.SetState("a1", NodeState.Decommissioned);
         Assert.Equal("a2", Destinations.Of(_world.Input, Held, null).Node?.Name);
         _world.Cordon("a2", true);
@@ -68,7 +70,7 @@ public sealed class StaysTests
         Assert.Single(places.Distinct());
     }
 
-    /// <summary>As 'user add --in b' asks for it.</summary>
+    /// <summary>Sends the same request as 'user add --in b'.</summary>
     [Fact]
     public void S10_new_users_begin_in_the_place_that_is_named()
     {

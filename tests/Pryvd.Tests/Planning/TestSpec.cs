@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Planning;
 
-/// <summary>Specs with what a planner looks at.</summary>
+/// <summary>Creates specs with only the fields that the planner uses.</summary>
 internal static class TestSpec
 {
     public static ComponentSpec Of(string name, int count, HomePolicy home = HomePolicy.Anywhere, bool exclusive = true, Resources? resources = null) => new()

@@ -6,7 +6,7 @@ using Pryvd.Planning;
 
 namespace Pryvd.Tests.Planning;
 
-/// <summary>R5, H5, R10: what holds of every update, whatever becomes of the instances that get the new version.</summary>
+/// <summary>R5, H5, R10: properties of every update, whatever happens to the instances that get the new version.</summary>
 public sealed class UpdatePropertyTests
 {
     private const int Steps = 200;
@@ -46,14 +46,17 @@ public sealed class UpdatePropertyTests
         RequireEnd(world, spec, fates);
     }
 
-    /// <summary>The new version does well on some instances, and badly in several ways on others; what ran before does well.</summary>
+    /// <summary>
+    /// The new version is healthy on some instances and fails in various ways on others. The old version is always healthy.
+    /// </summary>
     private static void Turn(PlanWorld world, Random random, Dictionary<int, InstanceState> fates)
     {
         foreach (var held in world.State.Running.Assignments.All.Where(held => random.Next(3) > 0).ToList())
         {
             fates.TryAdd(held.Instance.Ordinal, (InstanceState[])[InstanceState.Healthy, InstanceState.Healthy, InstanceState.Healthy, InstanceState.CrashLoop, InstanceState.Starting, InstanceState.Unhealthy] is var all ? all[random.Next(all.Length)] : default);
             var isNew = held.Spec.Command.Count > 1;
-            var state = !held.Wanted ? InstanceState.Stopped : isNew ? fates[held.Instance.Ordinal] : InstanceState.Healthy;
+            var runningState = isNew ? fates[held.Instance.Ordinal] : InstanceState.Healthy;
+            var state = held.Wanted ? runningState : InstanceState.Stopped;
             var detail = state == InstanceState.Healthy && held.Verify == held.RunVersion ? StatusNote.Verified.Sentence() : "";
             if (world.State.Running.StatusOf(held) is not { } status || (status.State, status.Detail, status.SpecVersion) != (state, detail, held.RunVersion))
             {
@@ -62,7 +65,7 @@ public sealed class UpdatePropertyTests
         }
     }
 
-    /// <summary>Those that do not run well in the version that they shall have.</summary>
+    /// <summary>Counts the instances that are not healthy on their assigned version.</summary>
     private static int Down(PlanWorld world) => world.State.Running.Assignments.All.Count(held =>
         world.State.Running.StatusOf(held) is not { State: InstanceState.Healthy } status || status.SpecVersion != held.RunVersion);
 
@@ -79,15 +82,15 @@ public sealed class UpdatePropertyTests
 
         if (spec.Update is null && all.TrueForAll(held => held.RunVersion == component.RunVersion))
         {
-            // The last one that got the version fails: nothing is left to halt.
+            // The last instance to get the version failed, so nothing remains to be halted.
             return;
         }
 
-        // Nobody takes back what is to halt, and a canary that nothing verifies waits for a person.
+        // A policy that halts is not rolled back automatically, and a canary without a verify check waits for an operator.
         var why = string.Join('\n', Planner.Plan(world.Input).Waits.Select(wait => wait.Reason).DefaultIfEmpty(UpdateStory.Of(world.State, component).Detail));
         var isHalted = spec.Update is not { Rollback: true } && fates.Values.Any(fate => fate != InstanceState.Healthy);
         var isCanary = spec.Update is { Verify: null, Canary: > 0 };
         Assert.True(isHalted || isCanary, $"{spec.Update}\n{component.Update}\n{why}");
-        Assert.Matches("halted|waits until core/|component promote|core/. is (in a crash loop|unhealthy)|core/. was not healthy", why);
+        Assert.Matches("halted|waiting until core/|component promote|core/. is (in a crash loop|unhealthy)|core/. was not healthy", why);
     }
 }

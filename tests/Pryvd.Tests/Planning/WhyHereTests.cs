@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Planning;
 
-/// <summary>O5: why an instance is where it is, as of now.</summary>
+/// <summary>O5: the current reason why an instance is on its node.</summary>
 public sealed class WhyHereTests
 {
     private static readonly InstanceId Core0 = new("core", 0);
@@ -15,7 +15,7 @@ public sealed class WhyHereTests
 
     [Theory]
     [InlineData(HomePolicy.Wait, "node n1 is its home and has its data")]
-    [InlineData(HomePolicy.Anywhere, "it was given to node n1, and stays there until that node is drained, dies or leaves")]
+    [InlineData(HomePolicy.Anywhere, "it was placed on node n1, and stays there until that node is drained, dies or leaves")]
     public void What_was_stopped_and_runs_again_does_not_say_that_it_is_stopped(HomePolicy home, string why)
     {
         var spec = TestSpec.Of("core", 1) with { Home = home };

@@ -5,7 +5,7 @@ using Pryvd.Sessions.Pulling;
 
 namespace Pryvd.Tests.Sessions;
 
-/// <summary>The tail in memory against a plain list of all entries.</summary>
+/// <summary>Compares the in-memory tail with a plain list of all entries.</summary>
 public sealed class AppliedTailTests
 {
     private const int MaxEntries = 8;
@@ -24,7 +24,12 @@ public sealed class AppliedTailTests
 
             var found = tail.TryRead(new(after), room);
 
-            return after >= all.Count ? found is [] : found is null ? IsDropped(all, after) : found.SequenceEqual(all.Skip(after).Take(found.Count)) && IsBounded(found, all.Count - after, room);
+            if (after >= all.Count)
+            {
+                return found is [];
+            }
+
+            return found is null ? IsDropped(all, after) : found.SequenceEqual(all.Skip(after).Take(found.Count)) && IsBounded(found, all.Count - after, room);
         }).Check(Config.QuickThrowOnFailure.WithMaxTest(2000));
 
     [Fact]
@@ -42,7 +47,10 @@ public sealed class AppliedTailTests
         Assert.Equal([900, 901], tail.TryRead(new(899), 100)!.Select(e => e.Index.Value));
     }
 
-    /// <summary>An entry is seen in the state a moment before it is here: whoever follows closely must not get a snapshot for that.</summary>
+    /// <summary>
+    /// An entry appears in the state slightly before it reaches the tail. That gap must not force a caught-up reader to fetch a
+    /// snapshot.
+    /// </summary>
     [Fact]
     public void Who_has_all_that_was_applied_before_waits_for_what_is_being_applied()
     {
@@ -54,7 +62,9 @@ public sealed class AppliedTailTests
         Assert.Empty(tail.TryRead(new(8), 100)!);
     }
 
-    /// <summary>Whoever keeps up is served from memory; when all have gone, nothing is held, and who comes anew reads the log first.</summary>
+    /// <summary>
+    /// Readers that keep up are served from memory. Without readers nothing is kept, and a new reader starts from the log.
+    /// </summary>
     [Fact]
     public void Where_there_is_a_log_entries_are_kept_while_somebody_reads_them()
     {
@@ -80,7 +90,7 @@ public sealed class AppliedTailTests
         Assert.Empty(tail.TryRead(new(4 + (2 * MaxEntries)), 100)!);
     }
 
-    /// <summary>Only what the bounds pushed out may be missing.</summary>
+    /// <summary>Entries may be missing only if the size limits evicted them.</summary>
     private static bool IsDropped(List<Entry> all, int after) =>
         all.Count - after > MaxEntries || all.Skip(after).Sum(e => e.Size) > MaxBytes;
 

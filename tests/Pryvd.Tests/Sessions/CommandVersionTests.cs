@@ -8,7 +8,7 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Sessions;
 
-/// <summary>M13: what only the new version understands starts when all nodes are new.</summary>
+/// <summary>M13: features of a new version become available only when all nodes run that version.</summary>
 public sealed class CommandVersionTests
 {
     [Fact]

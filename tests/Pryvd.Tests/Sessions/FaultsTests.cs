@@ -11,7 +11,7 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Sessions;
 
-/// <summary>R16: what nobody foresaw holds up one piece of work, and no daemon.</summary>
+/// <summary>R16: an unexpected exception blocks only one task and does not stop the daemon.</summary>
 public sealed class FaultsTests
 {
     private readonly Faults _faults = new(NullLogger.Instance, TimeProvider.System);
@@ -53,7 +53,7 @@ public sealed class FaultsTests
         Assert.Equal(ReplyCodes.Invalid, outcome.Reply.Code);
         Assert.Same(records.State.Running, outcome.After.Running);
 
-        // A row that cannot be read is the trouble of one node, which must not go on differently from the others.
+        // An unreadable row affects only this node, which must stop rather than diverge from the others.
         Assert.Throws<RowDamageException>(() => new CommandApplier().Apply(records.State, new BrokenRecords(new RowDamageException("damaged")), command));
     }
 

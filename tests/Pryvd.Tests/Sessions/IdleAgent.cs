@@ -8,7 +8,7 @@ using Pryvd.Operations.Work;
 
 namespace Pryvd.Tests.Sessions;
 
-/// <summary>The agent of a node that runs no components: it reports, and never needs a guard.</summary>
+/// <summary>The agent of a node that runs no components. It sends reports and never needs a guard.</summary>
 internal sealed class IdleAgent : IAsyncDisposable
 {
     private readonly GuardDriver _driver;

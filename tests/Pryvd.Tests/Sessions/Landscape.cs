@@ -6,8 +6,8 @@ using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Sessions;
 
-/// <summary>A cluster of nodes in this process, over real peer ports with mutual TLS.</summary>
-/// <param name="clock">Of all machines; that of the system unless said.</param>
+/// <summary>A cluster of nodes in this process, connected over real peer ports with mutual TLS.</summary>
+/// <param name="clock">The clock of all machines. Defaults to the system clock.</param>
 internal sealed class Landscape(TimeProvider? clock = null) : IAsyncDisposable
 {
     private readonly List<Machine> _machines = [];
@@ -20,7 +20,7 @@ internal sealed class Landscape(TimeProvider? clock = null) : IAsyncDisposable
 
     public IEnumerable<Machine> Observing => Running.Where(m => m.Host.Session is ObserverSession);
 
-    /// <summary>So many voters, the first of which led at first.</summary>
+    /// <summary>Creates a cluster with the given number of voters. The first machine is the initial leader.</summary>
     public static async Task<Landscape> WithVotersAsync(int voters, TimeProvider? clock = null)
     {
         var land = new Landscape(clock);
@@ -36,7 +36,7 @@ internal sealed class Landscape(TimeProvider? clock = null) : IAsyncDisposable
         return land;
     }
 
-    /// <summary>A node that has joined and is ready, as it says itself.</summary>
+    /// <summary>Joins a new node and waits until its own state shows it as ready.</summary>
     public async Task<Machine> JoinAsync(string role, string datacenter = "dc1")
     {
         var machine = await AddAsync(datacenter);
@@ -51,7 +51,7 @@ internal sealed class Landscape(TimeProvider? clock = null) : IAsyncDisposable
         return machine;
     }
 
-    /// <summary>All that run have the same rows at the same index, and it is one that was reached after this call.</summary>
+    /// <summary>Makes a new write and waits until all running nodes have the same rows at the same index.</summary>
     public async Task SameStateAsync()
     {
         await (await LeaderAsync()).SetAsync("marker", $"\"{Guid.NewGuid():N}\"");
@@ -64,7 +64,7 @@ internal sealed class Landscape(TimeProvider? clock = null) : IAsyncDisposable
         return Running.First(m => m.Host.Session is { Leads: true });
     }
 
-    /// <summary>The node that an observer pulls from now, once it does.</summary>
+    /// <summary>Waits until the observer is attached and returns its upstream node.</summary>
     public async Task<Machine> UpstreamOfAsync(Machine observer)
     {
         await Within.UntilAsync(() => observer.Host.Session is ObserverSession { IsAttached: true });

@@ -3,7 +3,9 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Sessions;
 
-/// <summary>The folder for snapshots on their way looks like a place for others, too.</summary>
+/// <summary>
+/// Operators may save their own snapshots in the folder for temporary snapshots, and cleanup must not delete them.
+/// </summary>
 public sealed class LeftSnapshotsTests
 {
     [Fact]

@@ -16,7 +16,7 @@ using Serilog.Extensions.Logging;
 
 namespace Pryvd.Tests.Sessions;
 
-/// <summary>A node of this process over all its restarts: the same folder, the same peer port, no socket.</summary>
+/// <summary>An in-process node that keeps its folder and peer port across restarts. It has no local socket.</summary>
 internal sealed class Machine : IAsyncDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -60,7 +60,7 @@ internal sealed class Machine : IAsyncDisposable
         await Host.StartAsync();
     }
 
-    /// <summary>It is gone from one moment to the next, as its peers see it.</summary>
+    /// <summary>Stops the node abruptly, from the point of view of its peers.</summary>
     public async Task StopAsync()
     {
         if (_peers is { } peers)

@@ -3,7 +3,7 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Tests.Sessions;
 
-/// <summary>The simulator reckons with these sizes (tests/Simulation/Observers/Costs.cs): no message may weigh more.</summary>
+/// <summary>Real messages must not exceed the sizes that the simulator assumes (tests/Simulation/Observers/Costs.cs).</summary>
 public sealed class MessageSizeTests
 {
     private const string Node = "0123456789abcdef";

@@ -7,7 +7,9 @@ using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Sessions;
 
-/// <summary>Observers among real nodes (M2, M7, G3): they have the whole state, answer, and find another upstream.</summary>
+/// <summary>
+/// M2, M7, G3: observers in a real cluster have the full state, answer requests, and find a new upstream when needed.
+/// </summary>
 public sealed class ObserverTests
 {
     [Fact]
@@ -82,7 +84,8 @@ public sealed class ObserverTests
         await far[0].StopAsync();
         await land.SameStateAsync();
 
-        // One that refused for a moment is left for a member afar, and looked at again after 20 to 40 s.
+        // If the local upstream refuses briefly, an observer switches to a remote member and tries the local one again after 20
+        // to 40 s.
         await Within.UntilAsync(async () => (await Task.WhenAll(far.Skip(2).Select(land.UpstreamOfAsync))).All(m => m == far[1]), TimeSpan.FromSeconds(60));
     }
 
@@ -178,7 +181,7 @@ public sealed class ObserverTests
 
     private static Node Find(Machine machine) => machine.Session.Store.Read().State.Nodes.Find(new NodeId(machine.Session.NodeId))!;
 
-    /// <summary>Changes with every snapshot that is taken in.</summary>
+    /// <summary>Returns the name of the current state file, which changes whenever a snapshot is installed.</summary>
     private static string CurrentOf(Machine machine) => File.ReadAllText(Path.Combine(machine.Host.Folder.Path, "CURRENT"));
 
     private static string? Value(Machine machine, string key) =>

@@ -9,7 +9,7 @@ using Node = Pryvd.Model.Node;
 
 namespace Pryvd.Tests.Sessions;
 
-/// <summary>M14: an observer has no log by which its disk could be found too old, but it counts how often it has started.</summary>
+/// <summary>M14: an observer has no log that could reveal an outdated disk, so it uses its start count instead.</summary>
 public sealed class OldObserverTests(OneNode cluster) : IClassFixture<OneNode>
 {
     [Fact]
@@ -31,7 +31,7 @@ public sealed class OldObserverTests(OneNode cluster) : IClassFixture<OneNode>
         await StartAgainAsync(observer);
         await Within.UntilAsync(() => Far!.OldDisk is not null && observer.Host is { Standing: NodeStanding.Running, Session.Parts.Trust.IsVerified: true });
 
-        // It counts on from what the cluster was told, so nothing is lost by a start before the next report.
+        // The count continues from the value that the cluster knows, so a restart before the next report loses nothing.
         Assert.Equal(3, StartCount.Read(observer.Host.Folder).Starts);
         var since = Far!.OldDisk;
         await StartAgainAsync(observer);

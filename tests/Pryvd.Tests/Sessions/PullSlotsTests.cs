@@ -2,7 +2,7 @@ using Pryvd.Sessions.Pulling;
 
 namespace Pryvd.Tests.Sessions;
 
-/// <summary>An upstream serves so many and no more.</summary>
+/// <summary>An upstream serves a limited number of observers.</summary>
 public sealed class PullSlotsTests
 {
     private readonly PullSlots _slots = new();

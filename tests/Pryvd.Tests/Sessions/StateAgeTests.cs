@@ -6,7 +6,9 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Tests.Sessions;
 
-/// <summary>Invariant 6: a stale answer says how old it is: how long ago it was all that had been committed.</summary>
+/// <summary>
+/// Invariant 6: a stale answer reports its age, which is the time since the state last contained everything that was committed.
+/// </summary>
 public sealed class StateAgeTests
 {
     private readonly StateAge _age = new();
@@ -33,7 +35,7 @@ public sealed class StateAgeTests
         Assert.Equal(TimeSpan.FromSeconds(0), _age.Of(I(100), Second(20)));
     }
 
-    /// <summary>A leader tells a follower in heartbeats only as much as that one has.</summary>
+    /// <summary>The commit index in a heartbeat is capped at what that follower already has.</summary>
     [Fact]
     public void A_lower_commit_than_was_told_before_makes_nothing_younger()
     {
@@ -43,7 +45,9 @@ public sealed class StateAgeTests
         Assert.Equal(TimeSpan.FromSeconds(8), _age.Of(I(10), Second(9)));
     }
 
-    /// <summary>Against a list of all that was ever told. Bounded memory may make it look older, never younger.</summary>
+    /// <summary>
+    /// Compares with a list of all heartbeats. Because memory is bounded, the age may be overestimated, but never underestimated.
+    /// </summary>
     [Fact]
     public void It_is_never_younger_than_the_truth() => Check.QuickThrowOnFailure(Prop.ForAll<(byte Commit, byte Applied)[]>(IsTrue));
 

@@ -4,14 +4,14 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Tests.Sessions;
 
-/// <summary>M2: timing is remembered for good, and a member that comes back runs with it.</summary>
+/// <summary>M2: timing settings are persistent, and a restarted member uses them.</summary>
 public sealed class TimingFollowerTests
 {
     private static readonly Settings Slow = Settings.Default with { HeartbeatMs = 200, ElectionMs = 2_000 };
 
     private readonly List<ReplicaOptions> _taken = [];
 
-    /// <summary>After a crash the state is behind its log: the replica is begun with the settings of before.</summary>
+    /// <summary>After a crash the state lags behind the log, so the replica starts with outdated settings.</summary>
     [Fact]
     public async Task What_was_replayed_before_the_first_look_is_taken_over()
     {

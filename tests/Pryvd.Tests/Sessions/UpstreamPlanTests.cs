@@ -4,7 +4,10 @@ using Pryv.Consensus.Observers;
 
 namespace Pryvd.Tests.Sessions;
 
-/// <summary>The tree of observers (G3): no cycle whoever knows what, a short way to a member, room for all, near before far.</summary>
+/// <summary>
+/// G3: the observer tree has no cycles even if nodes have different views, keeps paths to a member short, has a slot for every
+/// observer, and prefers nearby upstreams.
+/// </summary>
 public sealed class UpstreamPlanTests
 {
     private static readonly Config Thorough = Config.QuickThrowOnFailure.WithMaxTest(100);

@@ -10,7 +10,7 @@ using Case = Pryv.Internal.V1.CommandEnvelope.CommandOneofCase;
 
 namespace Pryvd.Tests.Sessions;
 
-/// <summary>M13: what is on its way to the log counts, too, where the cluster's version is to be raised.</summary>
+/// <summary>M13: raising the cluster's version also takes into account commands that are not yet in the log.</summary>
 public sealed class VersionRaiseTests
 {
     private readonly MemoryRecords _records = MakeRunning.Cluster(1);
@@ -41,7 +41,7 @@ public sealed class VersionRaiseTests
         Assert.Equal(code, ((CommandReply)again.Result!).Code);
     }
 
-    /// <summary>The log takes the first command only when there is room.</summary>
+    /// <summary>Simulates a log that blocks writes until the test releases it.</summary>
     private async Task<ProposalResult> WriteAsync(CommandEnvelope command)
     {
         _written.Add(command.CommandCase);

@@ -23,26 +23,26 @@ public sealed class FileSpecTests
         Assert.Equal(SpecJson.Write(spec), SpecJson.Write(SpecJson.Read(SpecJson.Write(spec))));
         Assert.Equal(RunPart.Of(spec), RunPart.Of(spec with { Files = [spec.Files[0] with { Template = "y" }] }));
 
-        // What takes a restart comes as an update does, so that a bad one goes back.
+        // A file change that needs a restart is rolled out as an update, so that a bad change is rolled back.
         Assert.Equal(RunPart.Of(spec, withFiles: true), RunPart.Of(spec with { Files = [spec.Files[0] with { Template = "y" }, .. spec.Files.Skip(1)] }, withFiles: true));
         Assert.NotEqual(RunPart.Of(spec, withFiles: true), RunPart.Of(spec with { Files = [spec.Files[0], spec.Files[1] with { Template = "y" }, .. spec.Files.Skip(2)] }, withFiles: true));
     }
 
     [Theory]
-    [InlineData("{ path: ../a, template: x }", "is no path")]
-    [InlineData("{ path: /etc/passwd, template: x }", "is no path")]
-    [InlineData("{ path: a/./b, template: x }", "is no path")]
-    [InlineData("{ path: a.tmp, template: x }", "is no path")]
-    [InlineData("{ path: a, template: x }, { path: a, template: x }", "is there already")]
-    [InlineData("{ path: a, template: x }, { path: a/b, template: x }", "is there already")]
+    [InlineData("{ path: ../a, template: x }", "is not a valid path")]
+    [InlineData("{ path: /etc/passwd, template: x }", "is not a valid path")]
+    [InlineData("{ path: a/./b, template: x }", "is not a valid path")]
+    [InlineData("{ path: a.tmp, template: x }", "is not a valid path")]
+    [InlineData("{ path: a, template: x }, { path: a, template: x }", "is listed twice")]
+    [InlineData("{ path: a, template: x }, { path: a/b, template: x }", "would be both a file and a folder")]
     [InlineData("{ path: a, template: x, mode: 4755 }", "permissions in octal")]
     [InlineData("{ path: a, template: x, mode: 0o644 }", "permissions in octal")]
-    [InlineData("{ path: a, template: x, owner: -x }", "is no user name")]
-    [InlineData("{ path: a, template: x, on_change: { signal: SIGKILL } }", "is no signal")]
+    [InlineData("{ path: a, template: x, owner: -x }", "is not a valid user name")]
+    [InlineData("{ path: a, template: x, on_change: { signal: SIGKILL } }", "is not a valid reload signal")]
     [InlineData("{ path: a, template: x, on_change: { signal: SIGHUP, command: [x] } }", "exactly one of")]
-    [InlineData("{ path: a, template: x, on_change: { command: [] } }", "there is no program")]
+    [InlineData("{ path: a, template: x, on_change: { command: [] } }", "the command is empty")]
     [InlineData("{ path: a, template: \"{% if %}\" }", "line 1 of the template: Invalid 'if' tag")]
-    [InlineData("{ path: a, template: { file: missing } }", "was not given with the file")]
+    [InlineData("{ path: a, template: { file: missing } }", "was not provided")]
     public void A_wrong_file_is_a_fault_with_its_place(string files, string cause)
     {
         var (_, faults) = Files.Read($"component: a\ncommand: [/bin/a]\nfiles: [{files}]");

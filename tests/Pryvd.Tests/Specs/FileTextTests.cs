@@ -3,7 +3,7 @@ using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Tests.Specs;
 
-/// <summary>Files as editors and Windows save them.</summary>
+/// <summary>Files in the encodings that editors and Windows produce.</summary>
 public sealed class FileTextTests
 {
     private const string Text = "name: n1\r\ncity: Köln 日本 😀\r\n";

@@ -23,10 +23,10 @@ public sealed class HookSpecTests
 
     [Theory]
     [InlineData("{ freze: [/bin/a] }", "freeze")]
-    [InlineData("{ freeze: [] }", "there is no program")]
-    [InlineData("{ freeze: [./a] }", "there is none; add artifact")]
-    [InlineData("{ freeze: /bin/a; /bin/b }", "takes a shell")]
-    [InlineData("{ freeze: [/bin/a, \"${PRYVD_USR}\"] }", "nothing gives")]
+    [InlineData("{ freeze: [] }", "the command is empty")]
+    [InlineData("{ freeze: [./a] }", "there is no artifact")]
+    [InlineData("{ freeze: /bin/a; /bin/b }", "needs a shell")]
+    [InlineData("{ freeze: [/bin/a, \"${PRYVD_USR}\"] }", "${PRYVD_USR} is not defined")]
     [InlineData("{ freeze: { command: [/bin/a], timeout: 10ms } }", "timeout must be from 1s")]
     public void A_wrong_hook_is_a_fault_with_its_place(string hooks, string cause)
     {

@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Specs;
 
-/// <summary>Names of instances and of their copies, as people write them and as messages have them.</summary>
+/// <summary>Ids of instances and replicas, in their text form and as the number used in protocol messages.</summary>
 public sealed class InstanceIdTests
 {
     [Theory]

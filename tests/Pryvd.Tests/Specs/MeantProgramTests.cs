@@ -3,7 +3,7 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Specs;
 
-/// <summary>R17: whatever leaves no doubt is enough of a name; otherwise the choices are named.</summary>
+/// <summary>R17: any unambiguous name selects a process. Otherwise the error lists the choices.</summary>
 public sealed class MeantProgramTests
 {
     private readonly MemoryRecords _records = MakeRunning.Cluster();
@@ -29,10 +29,10 @@ public sealed class MeantProgramTests
     [InlineData("core", false, "core/0, core/1")]
     [InlineData("db", true, "did you mean wiki/db?")]
     [InlineData("nobody", true, "'pryvd component list'")]
-    [InlineData("core/7", true, "core/7 is on no node")]
+    [InlineData("core/7", true, "core/7 is not placed on any node")]
     [InlineData("wiki/cache", true, "wiki has no part cache; there are wiki/0/db, wiki/0/web")]
     [InlineData("alone/db", true, "alone has no parts")]
-    [InlineData("a/b/c/d", true, "is no instance")]
+    [InlineData("a/b/c/d", true, "is not a valid instance name")]
     public void Another_says_what_could_be_meant(string name, bool isUnknown, string said)
     {
         var meant = MeantProgram.Of(_records.State.Running, name);

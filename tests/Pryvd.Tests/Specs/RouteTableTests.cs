@@ -3,7 +3,7 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Specs;
 
-/// <summary>T1: the table of routes names what is healthy, wanted and on a node that lives, and nothing else.</summary>
+/// <summary>T1: the route table lists only instances that are healthy, wanted and on a reachable node.</summary>
 public sealed class RouteTableTests
 {
     private static readonly ComponentSpec Web = MakeRunning.Spec("web", 2, new PortSpec("http", null)) with { Routes = [new RouteSpec("web.example", "http")] };

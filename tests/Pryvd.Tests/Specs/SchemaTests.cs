@@ -7,13 +7,13 @@ using Pryvd.Tests.House;
 
 namespace Pryvd.Tests.Specs;
 
-/// <summary>The published schema is the parser's table, and takes what the parser takes.</summary>
+/// <summary>The published JSON schema is generated from the parser's field table and accepts the same files.</summary>
 public sealed class SchemaTests
 {
     private static readonly string Published = Path.Combine(Repository.Root, "docs/component.schema.json");
     private static readonly string Manual = Path.Combine(Repository.Root, "docs/components.md");
 
-    /// <summary>After a change of the table: PRYVD_WRITE_SCHEMA=1 makes the file anew.</summary>
+    /// <summary>After changing the field table, run with PRYVD_WRITE_SCHEMA=1 to regenerate the file.</summary>
     [Fact]
     public void The_published_schema_is_the_parsers_own_table()
     {
@@ -25,7 +25,7 @@ public sealed class SchemaTests
         Assert.Equal(ComponentSchema.Text(), File.ReadAllText(Published));
     }
 
-    /// <summary>After a change of the table: PRYVD_WRITE_SCHEMA=1 writes these lines anew, too.</summary>
+    /// <summary>After changing the field table, run with PRYVD_WRITE_SCHEMA=1 to regenerate these tables too.</summary>
     [Fact]
     public void The_manual_has_the_tables_of_keys()
     {
@@ -76,7 +76,7 @@ public sealed class SchemaTests
     private static string[] Tables() =>
         [.. Regex.Matches(File.ReadAllText(Manual), @"(?<=\| key \| meaning \| default \|\n\|---\|---\|---\|\n)(\| `.*\n)+").Take(2).Select(table => table.Value)];
 
-    /// <summary>Parts have their own keys beside those that say how a program runs.</summary>
+    /// <summary>Renders the table rows. For parts, only the keys that are specific to parts are listed.</summary>
     private static string Rows(KeyOf kind) => string.Concat(SpecFields.Keys(kind).Where(field => kind == KeyOf.Component || field.Of == kind)
         .Select(field => $"| `{field.Key!.Name}` | {field.Meaning} | {(field.Standard.Length > 0 ? field.Standard : "none")} |\n"));
 
@@ -94,7 +94,7 @@ public sealed class SchemaTests
             }
         }
 
-        // Beside them lie recipes of other tools.
+        // The examples folder also contains YAML files for other tools.
         var files = Directory.EnumerateFiles(Path.Combine(Repository.Root, "examples"), "*.y*ml", SearchOption.AllDirectories);
         foreach (var file in files.Where(file => File.ReadLines(file).Any(line => line.StartsWith("component:", StringComparison.Ordinal))))
         {

@@ -2,7 +2,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Specs;
 
-/// <summary>R11: whatever a password holds, what is mounted from a file server has the same words and options.</summary>
+/// <summary>
+/// R11: special characters in a password do not change how the mount of a network share is split into fields and options.
+/// </summary>
 public sealed class ShareTextTests
 {
     [Theory]

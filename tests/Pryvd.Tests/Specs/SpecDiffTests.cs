@@ -4,7 +4,7 @@ using Pryvd.Specs;
 
 namespace Pryvd.Tests.Specs;
 
-/// <summary>R5: what an apply would change is shown field by field.</summary>
+/// <summary>R5: the changes that an apply would make are shown field by field.</summary>
 public sealed class SpecDiffTests
 {
     private static readonly ComponentSpec Spec = Files.One(Files.Full);

@@ -3,7 +3,7 @@ using Pryvd.Specs;
 
 namespace Pryvd.Tests.Specs;
 
-/// <summary>R1, R4, H1: what component files say, and how what is wrong with them is told.</summary>
+/// <summary>R1, R4, H1: parsing of component files, and how errors in them are reported.</summary>
 public sealed class SpecFilesTests
 {
     [Fact]
@@ -61,19 +61,19 @@ public sealed class SpecFilesTests
     [Theory]
     [InlineData("unit: { Nice: 5 }", "add 'driver: systemd'")]
     [InlineData("driver: systemd\nunit: { ProtectSytem: strict }", "Did you mean 'ProtectSystem'?")]
-    [InlineData("driver: systemd\nunit: { MemoryMax: 1G }", "the key 'limits' of the component says this")]
+    [InlineData("driver: systemd\nunit: { MemoryMax: 1G }", "controlled by the component's key 'limits'")]
     [InlineData("driver: systemd\nunit: { Type: oneshot }", "write 'run: once'")]
-    [InlineData("driver: systemd\nunit: { Nice: [1, 2] }", "it has one text")]
-    [InlineData("driver: systemd\nunit: { ExecStop: \"/bin/a\\nUser=root\" }", "in one line")]
-    [InlineData("schedule: \"@daily\"\nrun: each_boot", "has to end")]
-    [InlineData("count: each_node\nreplicas: 2", "would be beside")]
+    [InlineData("driver: systemd\nunit: { Nice: [1, 2] }", "exactly one value")]
+    [InlineData("driver: systemd\nunit: { ExecStop: \"/bin/a\\nUser=root\" }", "must be one line")]
+    [InlineData("schedule: \"@daily\"\nrun: each_boot", "must exit after each run")]
+    [InlineData("count: each_node\nreplicas: 2", "would share a node")]
     [InlineData("count: each_node\nhome: move", "cannot move")]
-    [InlineData("schedule: 0 3 * * *\nrun: always", "has to end")]
-    [InlineData("schedule: 0 3 31 2 *", "never comes")]
-    [InlineData("schedule: 0 3 * * *\nupdate: {}", "leave update out")]
-    [InlineData("restart: { retries: 1 }", "always started again")]
-    [InlineData("ports: { http: auto }\nroutes: { example.com//api: http }", "no path of a route")]
-    [InlineData("ports: { http: auto }\nroutes: { a.*.example.com: http }", "no host name")]
+    [InlineData("schedule: 0 3 * * *\nrun: always", "must exit after each run")]
+    [InlineData("schedule: 0 3 31 2 *", "is never due")]
+    [InlineData("schedule: 0 3 * * *\nupdate: {}", "remove update")]
+    [InlineData("restart: { retries: 1 }", "always restarted")]
+    [InlineData("ports: { http: auto }\nroutes: { example.com//api: http }", "not a valid route path")]
+    [InlineData("ports: { http: auto }\nroutes: { a.*.example.com: http }", "not a valid host name")]
     public void What_cannot_go_together_is_refused(string keys, string problem) =>
         Assert.Contains(problem, Assert.Single(Files.Read($"component: a\ncommand: [/bin/a]\n{keys}\n").Faults).Message, StringComparison.Ordinal);
 
@@ -193,14 +193,14 @@ public sealed class SpecFilesTests
     [InlineData("image: redis:7\nartifact: b.zip", "give only one of artifact, image")]
     [InlineData("image: redis:7\ndriver: process", "an image runs as a container")]
     [InlineData("image: redis:7\nprepare: [[x]]", "prepare steps run on the machine")]
-    [InlineData("image: redis:7\ndata: data", "no folder of its own in the container")]
-    [InlineData("image: redis:7\ndata: [/a, /a]", "no folder of its own in the container")]
-    [InlineData("image: redis:7\ndata: /a/../etc", "no folder of its own in the container")]
-    [InlineData("image: redis:7\nenvironment: { A: '${PRYVD_SOCKET}' }", "nothing gives ${PRYVD_SOCKET} a value")]
-    [InlineData("image: redis:8", "the image 'redis:8' was not given")]
+    [InlineData("image: redis:7\ndata: data", "not a valid, unique folder in the container")]
+    [InlineData("image: redis:7\ndata: [/a, /a]", "not a valid, unique folder in the container")]
+    [InlineData("image: redis:7\ndata: /a/../etc", "not a valid, unique folder in the container")]
+    [InlineData("image: redis:7\nenvironment: { A: '${PRYVD_SOCKET}' }", "${PRYVD_SOCKET} is not defined")]
+    [InlineData("image: redis:8", "the image 'redis:8' was not provided")]
     [InlineData("image: redis:7\nuser: 'a:'", "write USER:GROUP")]
-    [InlineData("image: redis:7\nuser: ':b'", "is no user name")]
-    [InlineData("command: [x]\nuser: a:b", "'a:b' is no user name")]
+    [InlineData("image: redis:7\nuser: ':b'", "is not a valid user name")]
+    [InlineData("command: [x]\nuser: a:b", "'a:b' is not a valid user name")]
     [InlineData("command: [x]\ncapabilities: cap_net_bind_servce", "Did you mean 'NET_BIND_SERVICE'?")]
     [InlineData("image: redis:7\ncapabilities: [NET_RAW]", "write 'container: { cap_add: [...] }'")]
     [InlineData("command: [x]\ndriver: container", "a container needs an image")]
@@ -218,16 +218,16 @@ public sealed class SpecFilesTests
     {
         var faults = Files.Read("componnt: a\ncomand: [x]\nfoo: 1\nbar: 2\n").Faults.Select(fault => fault.Message).ToList();
         Assert.Equal(["there is no key 'componnt' here. Did you mean 'component'?", "there is no key 'comand' here. Did you mean 'command'?", "there is no key 'bar' here"], faults.Where((_, i) => i != 2));
-        Assert.StartsWith("there is no key 'foo' here. Known are component, count,", faults[2], StringComparison.Ordinal);
+        Assert.StartsWith("there is no key 'foo' here. Valid keys are component, count,", faults[2], StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("[Service]\nExecStart=/bin/app\n", "a unit of systemd")]
+    [InlineData("[Service]\nExecStart=/bin/app\n", "a systemd unit")]
     [InlineData("# jobs\n0 3 * * * save\n", "a crontab")]
     public void What_others_run_leads_to_its_import(string text, string kind) =>
-        Assert.Equal($"core.yaml:1:1: this is {kind}; 'pryvd component import core.yaml' makes component files of it", Assert.Single(Files.Read(text).Faults).ToString());
+        Assert.Equal($"core.yaml:1:1: this is {kind}; 'pryvd component import core.yaml' converts it to component files", Assert.Single(Files.Read(text).Faults).ToString());
 
-    /// <summary>As compose files and units have it.</summary>
+    /// <summary>Compose files and systemd units also allow a command as one string.</summary>
     [Fact]
     public void A_command_may_be_one_text()
     {
@@ -242,45 +242,45 @@ public sealed class SpecFilesTests
     public void A_compose_file_leads_to_its_import()
     {
         var fault = Assert.Single(Files.Read("services:\n  web:\n    image: nginx\n").Faults);
-        Assert.Equal("core.yaml:2:3: this is a compose file; 'pryvd component import core.yaml' makes component files of it", fault.ToString());
+        Assert.Equal("core.yaml:2:3: this is a compose file; 'pryvd component import core.yaml' converts it to component files", fault.ToString());
     }
 
     [Theory]
-    [InlineData("", 1, 1, "there is no component here")]
-    [InlineData("- a", 1, 1, "must be names with values")]
+    [InlineData("", 1, 1, "no component found")]
+    [InlineData("- a", 1, 1, "must be a mapping")]
     [InlineData("component: a", 1, 1, "'command' is missing")]
     [InlineData("component: a\ncomand: [x]\ncommand: [x]", 2, 1, "Did you mean 'command'?")]
     [InlineData("component: a\ncommand: { x: y }", 2, 10, "it must be a program with its arguments, or a list of program and arguments")]
-    [InlineData("component: a\ncommand: ./x && ./y", 2, 10, "'&& ./y' takes a shell, and none runs here: write [sh, -c, '...']")]
-    [InlineData("component: a\ncommand: ./x --port $PORT", 2, 10, "'$PORT' takes a shell, and none runs here: write ${NAME}")]
-    [InlineData("component: a\ncommand: ./x 'y", 2, 10, "a quote is not closed")]
+    [InlineData("component: a\ncommand: ./x && ./y", 2, 10, "'&& ./y' needs a shell, but commands run without one: write [sh, -c, '...']")]
+    [InlineData("component: a\ncommand: ./x --port $PORT", 2, 10, "'$PORT' needs a shell, but commands run without one: write ${NAME}")]
+    [InlineData("component: a\ncommand: ./x 'y", 2, 10, "unclosed quote")]
     [InlineData("component: a\ncommand: ./x\nprepare: [./x, --warm]", 3, 16, "names no program")]
     [InlineData("name: a\ncommand: ./x", 1, 1, "Did you mean 'component'?")]
-    [InlineData("component: a\ncommand: []", 2, 1, "there is no program")]
-    [InlineData("component: a\ncommand: [./x]", 2, 1, "there is none; add artifact")]
-    [InlineData("component: a\ncommand: [x, \"${PRYVD_PORT_HTTP}\"]", 2, 14, "nothing gives ${PRYVD_PORT_HTTP}")]
-    [InlineData("component: a\ncommand: x ${PRYVD_PORT_HTTP}", 2, 1, "nothing gives ${PRYVD_PORT_HTTP}")]
-    [InlineData("component: a b\ncommand: [x]", 1, 1, "is no name for a component")]
-    [InlineData("component: ..\ncommand: [x]", 1, 1, "is no name for a component")]
+    [InlineData("component: a\ncommand: []", 2, 1, "the command is empty")]
+    [InlineData("component: a\ncommand: [./x]", 2, 1, "there is no artifact")]
+    [InlineData("component: a\ncommand: [x, \"${PRYVD_PORT_HTTP}\"]", 2, 14, "${PRYVD_PORT_HTTP} is not defined")]
+    [InlineData("component: a\ncommand: x ${PRYVD_PORT_HTTP}", 2, 1, "${PRYVD_PORT_HTTP} is not defined")]
+    [InlineData("component: a b\ncommand: [x]", 1, 1, "is not a valid component name")]
+    [InlineData("component: ..\ncommand: [x]", 1, 1, "is not a valid component name")]
     [InlineData("component: a\ncommand: [x]\ncount: 1001", 3, 8, "a whole number from 0 to 1000")]
     [InlineData("component: a\ncommand: [x]\ncount: two", 3, 8, "a whole number from 0 to 1000")]
-    [InlineData("component: a\ncommand: [x]\nartifact: no/such.zip", 3, 1, "was not given with the file")]
+    [InlineData("component: a\ncommand: [x]\nartifact: no/such.zip", 3, 1, "was not provided")]
     [InlineData("component: a\ncommand: [x]\nports: { http: 70000 }", 3, 16, "from 1 to 65535")]
-    [InlineData("component: a\ncommand: [x]\nports: { a: 80, b: 80 }", 3, 17, "port 80 is there twice")]
-    [InlineData("component: a\ncommand: [x]\nports: { a-b: auto, a_b: auto }", 3, 21, "two ports would be given as PRYVD_PORT_A_B")]
-    [InlineData("component: a\ncommand: [x]\nports: { 9: auto }", 3, 10, "is no name for a port")]
+    [InlineData("component: a\ncommand: [x]\nports: { a: 80, b: 80 }", 3, 17, "port 80 is listed twice")]
+    [InlineData("component: a\ncommand: [x]\nports: { a-b: auto, a_b: auto }", 3, 21, "two ports would use the variable PRYVD_PORT_A_B")]
+    [InlineData("component: a\ncommand: [x]\nports: { 9: auto }", 3, 10, "is not a valid port name")]
     [InlineData("component: a\ncommand: [x]\nports: { http: auto }\nchecks:\n  - http: /\n    port: htpt", 6, 5, "has no port 'htpt' (it has http)")]
     [InlineData("component: a\ncommand: [x]\nchecks:\n  - tcp: http", 4, 5, "no port 'http' (it has none)")]
     [InlineData("component: a\ncommand: [x]\nchecks:\n  - every: 1s", 4, 5, "exactly one of http, https, tcp, grpc, command")]
     [InlineData("component: a\ncommand: [x]\nports: { p: auto }\nchecks:\n  - tcp: p\n  - tcp: p", 6, 5, "two checks are named 'tcp'")]
-    [InlineData("component: a\ncommand: [x]\nports: { p: auto }\nchecks:\n  - http: health", 5, 5, "is no path")]
-    [InlineData("component: a\ncommand: [x]\nports: { p: auto }\nchecks:\n  - tcp: p\n    every: 5", 6, 12, "a time with its unit")]
+    [InlineData("component: a\ncommand: [x]\nports: { p: auto }\nchecks:\n  - http: health", 5, 5, "is not a valid path")]
+    [InlineData("component: a\ncommand: [x]\nports: { p: auto }\nchecks:\n  - tcp: p\n    every: 5", 6, 12, "a duration with its unit")]
     [InlineData("component: a\ncommand: [x]\nports: { p: auto }\nchecks:\n  - tcp: p\n    every: 8d", 6, 5, "every must be from 100ms to 168h")]
-    [InlineData("component: a\ncommand: [x]\nenvironment: { PRYVD_X: y }", 3, 16, "are given by the cluster")]
-    [InlineData("component: a\ncommand: [x]\nenvironment: { A B: y }", 3, 16, "is no name of a variable")]
-    [InlineData("component: a\ncommand: [x]\nenvironment: { A: \"${B}\", B: c }", 3, 16, "nothing gives ${B} a value here")]
+    [InlineData("component: a\ncommand: [x]\nenvironment: { PRYVD_X: y }", 3, 16, "are reserved for the cluster")]
+    [InlineData("component: a\ncommand: [x]\nenvironment: { A B: y }", 3, 16, "is not a valid variable name")]
+    [InlineData("component: a\ncommand: [x]\nenvironment: { A: \"${B}\", B: c }", 3, 16, "${B} is not defined")]
     [InlineData("component: a\ncommand: [x]\nenvironment: { A: [x] }", 3, 19, "it must be a text")]
-    [InlineData("component: a\ncommand: [x]\nprepare:\n  - [x, \"${PRYVD_INSTANCE}\"]", 4, 5, "nothing gives ${PRYVD_INSTANCE}")]
+    [InlineData("component: a\ncommand: [x]\nprepare:\n  - [x, \"${PRYVD_INSTANCE}\"]", 4, 5, "${PRYVD_INSTANCE} is not defined")]
     [InlineData("component: a\ncommand: [x]\nresources: { memory: 1G }", 3, 22, "a size with its unit")]
     [InlineData("component: a\ncommand: [x]\nresources: { cpu: 1e3 }", 3, 19, "cores (2, 0.5)")]
     [InlineData("component: a\ncommand: [x]\nlimits: { memory: 1GiB }", 3, 1, "add 'driver: systemd'")]
@@ -289,23 +289,23 @@ public sealed class SpecFilesTests
     [InlineData("component: a\ncommand: [x]\ndriver: sytemd", 3, 9, "must be process or systemd")]
     [InlineData("component: a\ncommand: [x]\nconstraints:\n  - tag: a\n    is: x\n    not: y", 4, 5, "only one of is, not, absent")]
     [InlineData("component: a\ncommand: [x]\ncount: 2\nports: { p: 80 }\nconstraints:\n  - tag: node\n    is: n1", 6, 5, "2 instances with a fixed port cannot run on 1 node")]
-    [InlineData("component: a\ncommand: [x]\nspread: [rack, rack]", 3, 16, "'rack' is there twice")]
+    [InlineData("component: a\ncommand: [x]\nspread: [rack, rack]", 3, 16, "'rack' is listed twice")]
     [InlineData("component: a\ncommand: [x]\nreplicas: 9", 3, 11, "a whole number from 1 to 5")]
-    [InlineData("component: a\ncommand: [x]\nhome: anywhere\nreplicas: 2", 4, 1, "there is none to keep; leave home out")]
-    [InlineData("component: a\ncommand: [x]\nexclusive: false\nreplicas: 2", 4, 1, "only one copy may take writes")]
-    [InlineData("component: a\ncommand: [x]\nspread: [node]", 3, 10, "leave 'node' out")]
+    [InlineData("component: a\ncommand: [x]\nhome: anywhere\nreplicas: 2", 4, 1, "there is no data; remove home")]
+    [InlineData("component: a\ncommand: [x]\nexclusive: false\nreplicas: 2", 4, 1, "only one copy may accept writes")]
+    [InlineData("component: a\ncommand: [x]\nspread: [node]", 3, 10, "remove 'node'")]
     [InlineData("component: a\ncommand: [x]\nhome: weit", 3, 7, "must be wait or anywhere")]
     [InlineData("component: a\ncommand: [x]\nrestart: { first_delay: 1m, last_delay: 1s }", 3, 29, "last_delay must be from 60s to 24h")]
-    [InlineData("component: a\ncommand: [x]\nstop: { signal: KILL }", 3, 9, "is no signal to stop with")]
-    [InlineData("component: a\ncommand: [x]\nuser: \"-x\"", 3, 1, "is no user name")]
-    [InlineData("component: a\ncommand: [x]\nroutes: { Core.example.com: p }", 3, 11, "is no host name")]
+    [InlineData("component: a\ncommand: [x]\nstop: { signal: KILL }", 3, 9, "is not a valid stop signal")]
+    [InlineData("component: a\ncommand: [x]\nuser: \"-x\"", 3, 1, "is not a valid user name")]
+    [InlineData("component: a\ncommand: [x]\nroutes: { Core.example.com: p }", 3, 11, "is not a valid host name")]
     [InlineData("component: a\ncommand: [x]\nlogs: { file_size: 1KiB }", 3, 9, "file_size must be from 64 KiB to 1 GiB")]
-    [InlineData("component: a\ncommand: [x]\n---\ncomponent: a\ncommand: [x]", 4, 1, "component 'a' is there twice")]
-    [InlineData("component: a\ncommand: [x]\ncount: 1\ncount: 2", 4, 1, "stands here for the second time")]
+    [InlineData("component: a\ncommand: [x]\n---\ncomponent: a\ncommand: [x]", 4, 1, "component 'a' is defined twice")]
+    [InlineData("component: a\ncommand: [x]\ncount: 1\ncount: 2", 4, 1, "duplicate key 'count'")]
     [InlineData("component: &a a\ncommand: [*a]", 1, 12, "tags (!), anchors (&) and aliases (*)")]
     [InlineData("component: !x a", 1, 12, "tags (!), anchors (&) and aliases (*)")]
     [InlineData("component: [", 2, 1, "this is not YAML")]
-    [InlineData("component: [[[[[[[[[]]]]]]]]]", 1, 19, "nested more than 8 deep")]
+    [InlineData("component: [[[[[[[[[]]]]]]]]]", 1, 19, "nested more than 8 levels deep")]
     public void A_fault_is_told_with_its_place_and_what_to_do(string yaml, int line, int column, string part)
     {
         var (specs, faults) = Files.Read(yaml);

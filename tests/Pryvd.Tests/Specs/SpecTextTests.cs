@@ -4,12 +4,14 @@ using Pryvd.Tests.House;
 
 namespace Pryvd.Tests.Specs;
 
-/// <summary>R5: what 'component export' writes is the component that there is, and changes are told in the words of its file.</summary>
+/// <summary>
+/// R5: 'component export' writes a file that reproduces the component exactly, and changes are shown with the keys of that file.
+/// </summary>
 public sealed class SpecTextTests
 {
     private const int Specs = 3_000;
 
-    /// <summary>Texts that some reader of YAML takes for something else.</summary>
+    /// <summary>Strings that some YAML parsers would read as a different value.</summary>
     private static readonly string[] Texts =
         ["", "info", "yes", "0123", "1e3", "12", "true", "null", "~", "a: b", "a #b", "# b", "- a", "two\nlines", "one line\n", "an end\n\n", " blank\nfirst", "x\n  y\n\nz", "tab\there", "\ttab", "{a}", "[a", "'\"\\", "$${PRYVD_NODE}", "${PRYVD_NODE}", "\u2028", "grüße", "trailing ", "\r\n"];
 
@@ -50,7 +52,7 @@ public sealed class SpecTextTests
     [Fact]
     public void So_is_the_example_of_everything() => AssertSame(Files.One(Files.Full), "the full example");
 
-    /// <summary>These lines were written before the table of fields was. All nodes must store the same bytes, whichever release they have.</summary>
+    /// <summary>The fixture predates the field table. All nodes must store the same bytes, whichever release they run.</summary>
     [Fact]
     public void What_was_stored_is_stored_like_this_again() =>
         Assert.All(File.ReadLines(Path.Combine(Repository.Root, "tests/Pryvd.Tests/Specs/stored-specs.txt")), line => Assert.Equal(line, SpecJson.Write(SpecJson.Read(line))));
@@ -84,7 +86,7 @@ public sealed class SpecTextTests
             SpecChanges.Of(Web, after));
         Assert.Empty(SpecChanges.Of(Web, Web));
 
-        // In a file this one needs quotes, since it looks like a number.
+        // In a file this hash needs quotes, because it looks like a number.
         var digits = Web with { Artifact = Web.Artifact! with { Sha256 = new string('1', 64) } };
         Assert.Contains(new FieldChange("artifact.sha256", "aaaaaaaaaaaa", "111111111111"), SpecChanges.Of(Web, digits));
     }
@@ -93,7 +95,7 @@ public sealed class SpecTextTests
     public void Content_that_no_component_has_any_more_is_asked_for()
     {
         var fault = Assert.Single(Files.Read(SpecText.Of(Web)).Faults);
-        Assert.Contains("no component of the cluster has 'web.tar.gz' with this sha256 now; leave sha256 out", fault.Message, StringComparison.Ordinal);
+        Assert.Contains("has 'web.tar.gz' with this sha256; omit sha256", fault.Message, StringComparison.Ordinal);
     }
 
     private static ComponentSpec Web => new()
@@ -150,15 +152,39 @@ public sealed class SpecTextTests
         int Time() => One(500, 1_000, 2_000, 30_000, 61_000, 120_000, 3_600_000);
 
         var isImage = Maybe();
-        var artifact = isImage ? new ArtifactRef(new string('b', 64), 5, ArtifactFormat.Image, "image.tar")
-            : Maybe() ? new ArtifactRef(new string('c', 64), 9, One(ArtifactFormat.File, ArtifactFormat.TarGz, ArtifactFormat.Zip), One("a.tgz", "run.sh", "x.zip")) : null;
+        ArtifactRef? artifact = null;
+        if (isImage)
+        {
+            artifact = new ArtifactRef(new string('b', 64), 5, ArtifactFormat.Image, "image.tar");
+        }
+        else if (Maybe())
+        {
+            artifact = new ArtifactRef(new string('c', 64), 9, One(ArtifactFormat.File, ArtifactFormat.TarGz, ArtifactFormat.Zip), One("a.tgz", "run.sh", "x.zip"));
+        }
+
         var ports = Few(i => new PortSpec($"p{i}", Maybe() ? 8_000 + i : null));
         CheckSpec Check(int i)
         {
             var kind = ports.Length == 0 ? CheckKind.Command : One(CheckKind.Http, CheckKind.Tcp, CheckKind.Grpc, CheckKind.Command);
-            return new CheckSpec(
-                Maybe() ? kind.Word() : $"c{i}", kind, kind == CheckKind.Command ? "" : One(ports).Name, kind == CheckKind.Http ? "/a?b=c" : kind == CheckKind.Grpc ? One("", "a.B") : "",
-                kind == CheckKind.Command ? Command() : kind == CheckKind.Http && Maybe() ? ["www.example.com:80"] : [], Time(), Time(), random.Next(1, 4), random.Next(1, 3), One(0, Time()));
+            var name = Maybe() ? kind.Word() : $"c{i}";
+            var port = kind == CheckKind.Command ? "" : One(ports).Name;
+            var path = kind switch
+            {
+                CheckKind.Http => "/a?b=c",
+                CheckKind.Grpc => One("", "a.B"),
+                _ => "",
+            };
+            string[] command = [];
+            if (kind == CheckKind.Command)
+            {
+                command = Command();
+            }
+            else if (kind == CheckKind.Http && Maybe())
+            {
+                command = ["www.example.com:80"];
+            }
+
+            return new CheckSpec(name, kind, port, path, command, Time(), Time(), random.Next(1, 4), random.Next(1, 3), One(0, Time()));
         }
 
         var verify = ports.Length == 0 ? CheckKind.Command : CheckKind.Http;

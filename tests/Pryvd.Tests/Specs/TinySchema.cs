@@ -4,7 +4,9 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Tests.Specs;
 
-/// <summary>As much of JSON Schema as the published one uses; an unknown keyword fails the test.</summary>
+/// <summary>
+/// A validator for the subset of JSON Schema that the published schema uses. An unknown keyword fails the test.
+/// </summary>
 internal static class TinySchema
 {
     public static IEnumerable<string> Problems(JsonObject schema, JsonNode? value, string at = "$") =>

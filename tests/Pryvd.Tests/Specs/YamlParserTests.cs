@@ -3,7 +3,9 @@ using YamlDotNet.Core;
 
 namespace Pryvd.Tests.Specs;
 
-/// <summary>Blanks that nobody sees are named where they stand, whichever of our files they are in.</summary>
+/// <summary>
+/// Invisible whitespace characters are reported with their position, in every kind of YAML file that pryvd reads.
+/// </summary>
 public sealed class YamlParserTests
 {
     [Theory]
@@ -34,8 +36,8 @@ public sealed class YamlParserTests
     public void Where_they_are_text_or_do_no_harm_they_stay(string yaml) => ReadAll(yaml);
 
     [Theory]
-    [InlineData("a: @home\n", 1, 4, "begin with @; put it in quotes")]
-    [InlineData("```yaml\na: 1\n```\n", 1, 1, "begin with `")]
+    [InlineData("a: @home\n", 1, 4, "start with @; put it in quotes")]
+    [InlineData("```yaml\na: 1\n```\n", 1, 1, "start with `")]
     public void A_character_that_begins_no_value_is_named(string yaml, int line, int column, string said)
     {
         var refused = Assert.Throws<YamlException>(() => ReadAll(yaml));

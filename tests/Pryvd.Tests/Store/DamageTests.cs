@@ -6,7 +6,7 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Store;
 
-/// <summary>Invariant 3 and M13: what cannot be relied on is never answered from.</summary>
+/// <summary>Invariant 3 and M13: a node never answers from a state that may be damaged or that it does not understand.</summary>
 public sealed class DamageTests : IDisposable
 {
     private readonly Folder folder = new();
@@ -139,7 +139,7 @@ public sealed class DamageTests : IDisposable
             noticed += Notices(digest) ? 1 : 0;
         }
 
-        // A page that is free holds nothing that could be answered wrongly.
+        // Damage to a free page can go unnoticed, because it cannot affect any answer.
         Assert.InRange(noticed, 20, 25);
     }
 
@@ -174,7 +174,7 @@ public sealed class DamageTests : IDisposable
         Assert.Contains("state-9.db", Assert.Throws<StoreException>(() => StateStore.Open(folder.Path)).Message);
     }
 
-    /// <summary>What is applied is in the log, which a node keeps elsewhere here.</summary>
+    /// <summary>Applied entries are safe in the log, which this test assumes is on another disk.</summary>
     [SmallDiskFact]
     public void A_full_disk_holds_up_what_the_state_writes_and_loses_nothing()
     {
@@ -235,7 +235,7 @@ public sealed class DamageTests : IDisposable
             throw new StoreException("the digest tells");
         }
 
-        // The random page was one that holds no row; SQLite itself must then complain.
+        // If the damaged page holds no row, the digest matches, and SQLite itself must detect the damage.
         store.SaveSnapshot(folder.File("copy.db"), CancellationToken.None);
         return store.Digest;
     }

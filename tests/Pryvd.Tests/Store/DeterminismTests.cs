@@ -6,7 +6,7 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Store;
 
-/// <summary>Invariant 4: the same log gives the same rows, however it is cut into batches, and whoever restarts in between.</summary>
+/// <summary>Invariant 4: the same log produces the same rows, regardless of batch boundaries and restarts.</summary>
 public sealed class DeterminismTests
 {
     private static readonly StoreOptions FewRequests = new() { KeptRequests = 40, CheckpointBytes = 100_000 };
@@ -42,7 +42,10 @@ public sealed class DeterminismTests
         Assert.Equal(store.Digest, store.RecomputeDigest());
     }
 
-    /// <summary>What is forgotten is read ahead from the disk, which a node has more or less of at the time; requests that come late belong among those read.</summary>
+    /// <summary>
+    /// Rows to prune are read ahead from the disk, and nodes differ in how much they have flushed. Requests that arrive late must
+    /// be merged into the rows already read.
+    /// </summary>
     [Fact]
     public void What_is_forgotten_does_not_depend_on_what_the_disk_has()
     {
@@ -72,7 +75,9 @@ public sealed class DeterminismTests
         }
     }
 
-    /// <summary>What variables count decides what is refused, so it may not depend on who has started again.</summary>
+    /// <summary>
+    /// The counters of variables decide which commands are refused, so they must not depend on whether a node has restarted.
+    /// </summary>
     [Theory]
     [InlineData(21)]
     [InlineData(22)]
@@ -125,7 +130,7 @@ public sealed class DeterminismTests
             }
         }
 
-        // With the next batch, events that are on the disk leave memory, where they had values that the history has forgotten.
+        // The next batch evicts flushed events from memory, where they still had values that the history has already pruned.
         store.Flush();
         store.ApplyBatch([]);
         var view = store.Read();

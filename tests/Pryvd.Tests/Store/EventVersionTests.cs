@@ -6,7 +6,9 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Store;
 
-/// <summary>O6: an event of a variable says what changed as long as the history holds it; on the disk the values stand there once.</summary>
+/// <summary>
+/// O6: a variable's event shows the old and new values as long as the history has them. Each value is stored on disk only once.
+/// </summary>
 public sealed class EventVersionTests : IDisposable
 {
     private readonly Folder folder = new();

@@ -1,6 +1,6 @@
 namespace Pryvd.Tests.Store;
 
-/// <summary>A folder of its own for one test, gone afterwards.</summary>
+/// <summary>A temporary folder for one test, deleted afterwards.</summary>
 internal sealed class Folder : IDisposable
 {
     public Folder() => Path = Directory.CreateTempSubdirectory("pryvd-store-").FullName;
@@ -9,7 +9,7 @@ internal sealed class Folder : IDisposable
 
     public string File(string name) => System.IO.Path.Combine(Path, name);
 
-    /// <summary>The folder's files as they are now, as if the machine had stopped here and the page cache had been written.</summary>
+    /// <summary>Copies the files as they are now, as if the machine had stopped after writing out its page cache.</summary>
     public Folder Copy()
     {
         var copy = new Folder();

@@ -2,7 +2,7 @@ using Pryvd.Store;
 
 namespace Pryvd.Tests.Store;
 
-/// <summary>local.db: what belongs to this node alone.</summary>
+/// <summary>Tests local.db, which holds the data that belongs only to this node.</summary>
 public sealed class LocalStoreTests : IDisposable
 {
     private readonly Folder folder = new();

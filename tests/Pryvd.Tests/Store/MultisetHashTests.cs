@@ -6,7 +6,7 @@ using Pryvd.Store;
 
 namespace Pryvd.Tests.Store;
 
-/// <summary>Invariant 4: the digest knows which rows there are, not how they came to be there.</summary>
+/// <summary>Invariant 4: the digest depends only on which rows exist, not on the order of the changes.</summary>
 public sealed class MultisetHashTests
 {
     [Fact]

@@ -2,7 +2,7 @@ using Pryvd.Store;
 
 namespace Pryvd.Tests.Store;
 
-/// <summary>What is pruned must not depend on what was read ahead (invariant 4).</summary>
+/// <summary>Invariant 4: which rows are pruned must not depend on how many were read ahead.</summary>
 public sealed class OldestRowsTests
 {
     private readonly SortedSet<int> table = [];
@@ -22,7 +22,7 @@ public sealed class OldestRowsTests
         var rows = new OldestRows<int>(mostKnown, comeInOrder: latest == 0, Page);
         for (var step = 1; step <= 60_000; step++)
         {
-            // Some come a little late, as requests do.
+            // Some rows arrive slightly out of order, as requests do.
             var item = there + (step * 10) - random.Next(latest);
             if (item > there && random.Next(10) < (step / 15_000 % 2 == 0 ? 9 : 2) && table.Add(item))
             {

@@ -6,7 +6,7 @@ namespace Pryvd.Tests.Store;
 
 public sealed class OldestWaitingTests
 {
-    /// <summary>Whoever relies on it would forget a reply too late, and only on some nodes (invariant 4).</summary>
+    /// <summary>If the bound were wrong, some nodes would prune a reply later than others (invariant 4).</summary>
     [Fact]
     public void No_request_that_waits_is_older_and_what_the_disk_has_counts_no_more_after_a_while()
     {

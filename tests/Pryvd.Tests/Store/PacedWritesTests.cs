@@ -2,7 +2,7 @@ using Pryvd.Store;
 
 namespace Pryvd.Tests.Store;
 
-/// <summary>The log's flushes do not stand behind a checkpoint's.</summary>
+/// <summary>Checkpoint writes are paced so that log flushes do not queue behind them.</summary>
 public sealed class PacedWritesTests
 {
     [Fact]

@@ -6,7 +6,7 @@ using Pryvd.Store;
 
 namespace Pryvd.Tests.Store;
 
-/// <summary>M2: what waits for the disk, however often it changed, leaves there what was last said.</summary>
+/// <summary>M2: however often a pending row changes, only its last value ends up on disk.</summary>
 public sealed class PendingRowsTests
 {
     private static readonly Arbitrary<(string Key, bool IsDeleted)[]> Changes =

@@ -5,7 +5,7 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Store;
 
-/// <summary>Logs with every kind of command from one seed, many of them refused.</summary>
+/// <summary>Generates a log with every kind of command from one seed. Many of the commands are refused when applied.</summary>
 internal static class RandomLog
 {
     public static List<Entry> Of(int seed, int length)
@@ -55,7 +55,7 @@ internal static class RandomLog
         };
     }
 
-    /// <summary>Few names, so that some are known.</summary>
+    /// <summary>Uses few names, so that some commands refer to existing users.</summary>
     private static CommandEnvelope Users(Random random) => Make.Envelope(envelope =>
     {
         var (component, names) = ("c" + random.Next(2), Enumerable.Range(0, random.Next(1, 5)).Select(_ => "u" + random.Next(40)).ToList());
@@ -74,7 +74,7 @@ internal static class RandomLog
         }
     });
 
-    /// <summary>Few jobs and nodes, so that some changes fit a record and many are refused.</summary>
+    /// <summary>Uses few jobs and nodes, so that some changes match a record and many are refused.</summary>
     private static CommandEnvelope Job(Random random, string node) => Make.Envelope(envelope =>
     {
         var record = new JobRecord { Kind = "drain", Subjects = { $"node/{node}" }, Step = "leave", State = random.Next(3) == 0 ? "done" : "running", Message = $"{random.Next(3)}" };
@@ -86,7 +86,7 @@ internal static class RandomLog
         }
     });
 
-    /// <summary>Few components, versions and ordinals, so that some decisions and statuses fit the records.</summary>
+    /// <summary>Uses few components, versions and ordinals, so that some decisions and statuses match the records.</summary>
     private static CommandEnvelope Running(Random random, string node, string nodeId)
     {
         var component = "c" + random.Next(2);

@@ -5,7 +5,7 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Store;
 
-/// <summary>M7, O6: what any node answers from its own copy, of one index.</summary>
+/// <summary>M7, O6: a read view answers from the node's own copy of the state, as of a single index.</summary>
 public sealed class ReadViewTests : IDisposable
 {
     private readonly Folder folder = new();

@@ -4,7 +4,7 @@ namespace Pryvd.Tests.Store;
 
 internal static class SmallDisk
 {
-    /// <summary>Mounts, fills and so on; returns the exit code.</summary>
+    /// <summary>Runs a command such as mount or dd and returns its exit code.</summary>
     public static int Run(string program, params string[] arguments)
     {
         using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true })!;

@@ -1,6 +1,8 @@
 namespace Pryvd.Tests.Store;
 
-/// <summary>A test that mounts a small disk, which takes root on Linux; with PRYVD_REQUIRE_ALL=1 it is never skipped.</summary>
+/// <summary>
+/// Marks a test that mounts a small disk, which requires root on Linux. With PRYVD_REQUIRE_ALL=1 it is never skipped.
+/// </summary>
 internal sealed class SmallDiskFactAttribute : FactAttribute
 {
     public SmallDiskFactAttribute()

@@ -5,7 +5,9 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Store;
 
-/// <summary>M2, S5, invariant 3: a snapshot is whole or refused, and taking one in survives a stop at any step.</summary>
+/// <summary>
+/// M2, S5, invariant 3: a snapshot is installed only if it is intact, and the install survives a crash at any step.
+/// </summary>
 public sealed class SnapshotTests : IDisposable
 {
     private readonly Folder source = new();
@@ -155,7 +157,7 @@ public sealed class SnapshotTests : IDisposable
             File.WriteAllBytes(path, i % 3 == 0 ? whole[..random.Next(whole.Length)] : bad);
             if (Refusal(other, path) is null)
             {
-                // The byte was one that nothing reads (free space in a page), so the rows are what they were.
+                // The changed byte was in the unused space of a page, so the rows are unchanged.
                 Assert.Equal(store.Digest, other.RecomputeDigest());
                 return;
             }
@@ -169,7 +171,7 @@ public sealed class SnapshotTests : IDisposable
     {
         using var store = Filled(source, 30);
         store.SaveSnapshot(target.File("s.db"), CancellationToken.None);
-        Assert.Contains("take back", Assert.Throws<SnapshotException>(() => store.InstallSnapshot(target.File("s.db"))).Message);
+        Assert.Contains("roll back", Assert.Throws<SnapshotException>(() => store.InstallSnapshot(target.File("s.db"))).Message);
         Assert.Equal(new LogIndex(30), store.Applied);
     }
 

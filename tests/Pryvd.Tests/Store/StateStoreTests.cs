@@ -7,7 +7,7 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Store;
 
-/// <summary>M3, invariants 2 and 4: what a batch wrote is there, at one index, and equal on all nodes.</summary>
+/// <summary>M3, invariants 2 and 4: the writes of a batch become visible at one index and are identical on all nodes.</summary>
 public sealed class StateStoreTests : IDisposable
 {
     private readonly Folder folder = new();
@@ -161,7 +161,8 @@ public sealed class StateStoreTests : IDisposable
         {
             var data = new byte[random.Next(0, 60)];
             random.NextBytes(data);
-            // A first byte of 0xff is never the tag of a small field, so that no random version stops the node.
+            // A first byte of 0xff is never the tag of a low-numbered field, so the random data cannot contain a version that
+            // stops the node.
             log.Add(Make.Raw(index, [0xff, .. data]));
         }
 

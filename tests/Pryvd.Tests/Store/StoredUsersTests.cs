@@ -6,7 +6,7 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Store;
 
-/// <summary>S9: who has left an instance, as its node asks for it.</summary>
+/// <summary>S9: the removed users of an instance, as its node queries them.</summary>
 public sealed class StoredUsersTests : IDisposable
 {
     private static readonly InstanceId Core0 = new("core", 0);
@@ -40,7 +40,7 @@ public sealed class StoredUsersTests : IDisposable
         Assert.Equal([("", all[1].Left), ("~", all[2].Left)], left.Select(user => (user.Key, user.Left)));
         Assert.True(left[0].IsUnnamed);
 
-        // A copy that is newer than those who are forgotten has none of them.
+        // A copy that is newer than the pruned removals cannot contain those users, so it does not get the unnamed row.
         Assert.Equal(["~"], users.Former(Core0, all[1].Left).Select(user => user.Name));
         Assert.Equal(["~"], users.FormerOf("core", "~").Select(user => user.Key));
         Assert.Single(users.FormerBefore(long.MaxValue, 10));

@@ -5,7 +5,9 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Store;
 
-/// <summary>M3, invariants 2 to 5: rows reach the disk later than their entries are seen, and nobody can tell but by the disk.</summary>
+/// <summary>
+/// M3, invariants 2 to 5: rows are written to disk after their entries become visible, and readers cannot tell the difference.
+/// </summary>
 public sealed class WriteBehindTests : IDisposable
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(30);
@@ -224,7 +226,7 @@ public sealed class WriteBehindTests : IDisposable
         await Task.Run(() => pending.Flush(isPatient: true)).WaitAsync(Deadline);
     }
 
-    /// <summary>The log holds it all meanwhile, so nothing has to end.</summary>
+    /// <summary>The log still has all these entries, so the node does not need to stop.</summary>
     [Fact]
     public async Task Rows_wait_while_the_disk_is_full_and_are_written_when_there_is_room()
     {

@@ -5,7 +5,7 @@ using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Web;
 
-/// <summary>V1, V2: whoever only holds connections closes the door to nobody.</summary>
+/// <summary>V1, V2: a client that only holds connections open cannot lock other clients out.</summary>
 public sealed class ConnectionPlacesTests
 {
     [Fact]
@@ -18,7 +18,7 @@ public sealed class ConnectionPlacesTests
         Assert.NotNull(places.Take(() => closed.Add(3)));
         Assert.Equal([1], closed);
 
-        // What has answered is idle again, from now on.
+        // A connection that has finished its response counts as idle from that time.
         answering.Dispose();
         using var fourth = places.Take(() => closed.Add(4));
         using var fifth = places.Take(() => closed.Add(5));
@@ -32,7 +32,7 @@ public sealed class ConnectionPlacesTests
             Assert.Null(places.Take(() => { }));
         }
 
-        // Whoever gave way takes nothing with it when it ends.
+        // Disposing an evicted connection does not free another connection's slot.
         taken.ForEach(place => place.Dispose());
         Assert.NotNull(places.Take(() => closed.Add(7)));
         Assert.Equal([1, 2, 3, 0, 6], closed);

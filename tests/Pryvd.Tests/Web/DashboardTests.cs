@@ -3,7 +3,9 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Tests.Web;
 
-/// <summary>V1: the page comes whole from the node, and what it asks for is there. How it looks, people judge.</summary>
+/// <summary>
+/// V1: the node serves the entire dashboard, and every API call that the dashboard makes exists. Its appearance is not tested.
+/// </summary>
 public sealed partial class DashboardTests(WebNode web) : IClassFixture<WebNode>
 {
     [Fact]
@@ -40,7 +42,7 @@ public sealed partial class DashboardTests(WebNode web) : IClassFixture<WebNode>
         }
     }
 
-    /// <summary>The page and all that it names, and what that names.</summary>
+    /// <summary>Fetches the page and all files that it references, recursively.</summary>
     private async Task<Dictionary<string, string>> FilesAsync()
     {
         var files = new Dictionary<string, string>();

@@ -7,7 +7,7 @@ using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Web;
 
-/// <summary>The API as JSON: everything on the local socket, which knows who asks, and reads alone on the port.</summary>
+/// <summary>The JSON API. The local socket identifies the caller and allows everything; the port allows only reads.</summary>
 public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
 {
     [Fact]
@@ -39,11 +39,11 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
     [InlineData("v1/%2e%2e/Nodes", HttpStatusCode.NotFound, "There is no")]
     [InlineData("pryv.v1.Nodes/ListNodes", HttpStatusCode.NotFound, "the API at /v1")]
     [InlineData("v1/Cluster/Leave", HttpStatusCode.MethodNotAllowed, "called with POST")]
-    [InlineData("v1/Nodes/ListNodes?stale=true", HttpStatusCode.BadRequest, "there is mode.stale")]
-    [InlineData("v1/Nodes/ListNodes?mode.stale=perhaps", HttpStatusCode.BadRequest, "no ListNodesRequest")]
-    [InlineData("v1/Events/ListEvents?limit=many", HttpStatusCode.BadRequest, "no ListEventsRequest")]
+    [InlineData("v1/Nodes/ListNodes?stale=true", HttpStatusCode.BadRequest, "Valid parameters: mode.stale")]
+    [InlineData("v1/Nodes/ListNodes?mode.stale=perhaps", HttpStatusCode.BadRequest, "not a valid ListNodesRequest")]
+    [InlineData("v1/Events/ListEvents?limit=many", HttpStatusCode.BadRequest, "not a valid ListEventsRequest")]
     [InlineData("v1/Components/GetComponent?name=nothing", HttpStatusCode.NotFound, "There is no component 'nothing'")]
-    [InlineData("v1/Events/WatchEvents?since=x", HttpStatusCode.BadRequest, "no position")]
+    [InlineData("v1/Events/WatchEvents?since=x", HttpStatusCode.BadRequest, "not a valid position")]
     public async Task A_request_that_cannot_be_answered_is_told_why(string path, HttpStatusCode status, string reason)
     {
         await RefusedAsync(status, reason, web.Socket.GetAsync(path));
@@ -56,12 +56,12 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
     [InlineData("""{"vars":7}""")]
     [InlineData("""{"nothing":"known"}""")]
     public async Task A_body_that_does_not_fit_is_told_why(string body) =>
-        await RefusedAsync(HttpStatusCode.BadRequest, "This is no SetVarsRequest", PostAsync("Vars/SetVars", body));
+        await RefusedAsync(HttpStatusCode.BadRequest, "not a valid SetVarsRequest", PostAsync("Vars/SetVars", body));
 
     [Fact]
     public async Task A_body_that_is_too_large_is_refused_and_is_no_fault_of_the_daemon()
     {
-        // It asks first, or the connection may end while it still sends.
+        // Uses Expect: 100-continue, because otherwise the server may close the connection while the client is still sending.
         using var request = new HttpRequestMessage(HttpMethod.Post, "v1/Vars/SetVars") { Content = new StringContent(new string(' ', (8 << 20) + 1)), Headers = { ExpectContinue = true } };
         await RefusedAsync(HttpStatusCode.BadRequest, "The request cannot be read", web.Socket.SendAsync(request));
         Assert.DoesNotContain(web.Node.Log.Lines, line => line.Contains("BadHttpRequestException", StringComparison.Ordinal));
@@ -142,7 +142,7 @@ public sealed class HttpApiTests(WebNode web) : IClassFixture<WebNode>
         await using var slow = await own.ConnectAsync();
         await slow.WriteAsync(Encoding.ASCII.GetBytes("GET /v1/Vars/WatchVars HTTP/1.1\r\nHost: localhost\r\n\r\n"));
         await slow.ReadExactlyAsync(new byte[1]);
-        await RefusedAsync(HttpStatusCode.TooManyRequests, "watches already", own.Socket.GetAsync("v1/Events/WatchEvents"));
+        await RefusedAsync(HttpStatusCode.TooManyRequests, "already serves 1 watches", own.Socket.GetAsync("v1/Events/WatchEvents"));
 
         await Within.UntilAsync(async () =>
         {

@@ -12,7 +12,7 @@ using Pryvd.Web;
 
 namespace Pryvd.Tests.Web;
 
-/// <summary>V1, V2: other machines are let in over TLS, and only with a token; only with one that may operate they change something.</summary>
+/// <summary>V1, V2: remote callers need TLS and a token, and only a token with the 'operate' role can make changes.</summary>
 public sealed class RemoteCallersTests : IDisposable
 {
     private const string Token = "0123456789abcdef0123456789abcdef";
@@ -61,7 +61,7 @@ public sealed class RemoteCallersTests : IDisposable
         foreach (var line in new[] { "me read short", Token, $"me rule {Token}", $"me {Token}", $"read {Token}", $"me read {Token} more", $"m/e read {Token}" })
         {
             WriteFile("tokens", $"# mine\n\n{line}\n");
-            Assert.Contains($"Line 3 of {_folder.In("tokens")} is no token. A line is a name, 'read' or 'operate', and the token with at least 20 characters", Refusal(), StringComparison.Ordinal);
+            Assert.Contains($"Line 3 of {_folder.In("tokens")} is invalid. Each line has a name, 'read' or 'operate', and a token of at least 20 characters", Refusal(), StringComparison.Ordinal);
             Assert.DoesNotContain(Token, Refusal(), StringComparison.Ordinal);
         }
 
@@ -91,7 +91,7 @@ public sealed class RemoteCallersTests : IDisposable
         Assert.DoesNotContain(Token, Refusal(), StringComparison.Ordinal);
     }
 
-    /// <summary>What keeps the daemon from starting, check-config finds, and nothing else.</summary>
+    /// <summary>check-config reports exactly the errors that would keep the daemon from starting.</summary>
     [Fact]
     public async Task Check_config_judges_certificates_and_tokens_as_the_daemon_does()
     {
@@ -131,10 +131,10 @@ public sealed class RemoteCallersTests : IDisposable
         await using var node = await TestNode.InitAsync(withPort: true, callers: RemoteCallers.Of(Options(), _log.Log));
         using var client = ClientOf(node);
 
-        Assert.Contains("The token of prometheus may read, with GET alone", await RefusedAsync(Token), StringComparison.Ordinal);
+        Assert.Contains("The token of prometheus is read-only", await RefusedAsync(Token), StringComparison.Ordinal);
         Assert.Contains(node.Log.Of(LogCategory.Security), line => line.Contains("SetVars was refused to prometheus at 127.0.0.1", StringComparison.Ordinal));
-        Assert.Contains("Pages of other sites", await RefusedAsync(Operator, ("Origin", "https://evil.example")), StringComparison.Ordinal);
-        Assert.Contains("Pages of other sites", await RefusedAsync(Operator, ("Sec-Fetch-Site", "cross-site")), StringComparison.Ordinal);
+        Assert.Contains("pages of other sites", await RefusedAsync(Operator, ("Origin", "https://evil.example")), StringComparison.Ordinal);
+        Assert.Contains("pages of other sites", await RefusedAsync(Operator, ("Sec-Fetch-Site", "cross-site")), StringComparison.Ordinal);
         Assert.Contains("needs the header 'Content-Type: application/json'", await RefusedAsync(Operator, ("Content-Type", "text/plain")), StringComparison.Ordinal);
 
         using var done = await PostAsync(client, Operator);

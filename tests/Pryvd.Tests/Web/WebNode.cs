@@ -4,7 +4,7 @@ using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Web;
 
-/// <summary>A cluster of one node that answers HTTP on both doors: its local socket and a port.</summary>
+/// <summary>A single-node cluster that serves HTTP on both its local socket and a TCP port.</summary>
 public sealed class WebNode : IAsyncLifetime
 {
     public TestNode Node { get; private set; } = null!;

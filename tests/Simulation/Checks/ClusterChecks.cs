@@ -4,7 +4,9 @@ using Pryv.Consensus.Log;
 
 namespace Simulation;
 
-/// <summary>Looks at every step of every member; the invariants themselves are in the files beside this one.</summary>
+/// <summary>
+/// Runs the invariant checks after every step of every member. The checks themselves are in the other files of this folder.
+/// </summary>
 public sealed class ClusterChecks
 {
     private readonly Trace _trace;
@@ -23,7 +25,7 @@ public sealed class ClusterChecks
 
     public VoterCheck Voters { get; }
 
-    /// <summary>How many leaders there were.</summary>
+    /// <summary>The number of elections won so far.</summary>
     public int Elections { get; private set; }
 
     public static void Opened(Machine machine, DurableLog log) => MemoryCheck.Opened(machine, log.HardState);

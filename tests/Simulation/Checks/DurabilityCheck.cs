@@ -5,23 +5,23 @@ using Pryv.Consensus.Membership;
 namespace Simulation;
 
 /// <summary>
-/// Durable before visible: what is committed lies on the platters of a quorum, what is acknowledged on one's own. The
-/// quorum is counted here by hand, not by the code under test.
+/// Checks "durable before visible": a committed entry is on the disks of a quorum, and an acknowledged entry is on the member's
+/// own disk. The quorum is counted independently of the code under test.
 /// </summary>
 public sealed class DurabilityCheck
 {
     private readonly Dictionary<MemberId, DurableRecord> _records = [];
     private readonly Dictionary<MemberId, Configuration> _inForce = [];
 
-    /// <summary>A wiped disk stays known: what was counted on it had been there.</summary>
+    /// <summary>The record of a wiped disk is kept, because its entries were durable when they were counted.</summary>
     public void Knows(Machine machine) => _records[machine.Member] = machine.Durable;
 
-    /// <summary>Where the log on a member's disk ends.</summary>
+    /// <summary>Returns the last log index on a member's disk.</summary>
     public LogIndex LastOf(MemberId member) => _records.TryGetValue(member, out var record) ? record.Last : LogIndex.Zero;
 
     /// <summary>
-    /// A leader decides by the configuration in force, the newest in its log. Within one step that may have changed (a
-    /// committed joint one is followed by the plain one at once), so the one before the step will do as well.
+    /// A leader uses the newest configuration in its log. That can change within one step, because a committed joint
+    /// configuration is followed immediately by the final one, so the configuration from before the step is also accepted.
     /// </summary>
     public void Stepped(Machine machine, RaftCore core, bool hasCommitted)
     {
@@ -37,7 +37,10 @@ public sealed class DurabilityCheck
         }
     }
 
-    /// <summary>An answer of the term that the member is in; one of a term before may speak of what a later leader has replaced since, and counts for nobody.</summary>
+    /// <summary>
+    /// Checks only replies from the member's current term. An older reply may refer to entries that a later leader has replaced,
+    /// and no leader counts it.
+    /// </summary>
     public static void Acknowledged(Machine machine, RaftCore core, Message.AppendReply reply)
     {
         if (reply.Accepted && reply.Term == core.Term)
@@ -48,7 +51,10 @@ public sealed class DurabilityCheck
         }
     }
 
-    /// <summary>A log that holds a snapshot's last entry holds all of it; what lies behind may have been acknowledged (Raft, section 7, figure 13, step 6).</summary>
+    /// <summary>
+    /// A log that contains a snapshot's last entry must not be discarded, because later entries may have been acknowledged (Raft,
+    /// section 7, figure 13, step 6).
+    /// </summary>
     public static void Resetting(Machine machine, LogPosition snapshot) => SimulationException.Require(
         !machine.Durable.Holds(snapshot) || machine.Durable.Last == snapshot.Index,
         $"{machine.Name} holds the log up to {machine.Durable.Last} and throws it away for a snapshot of {Describe.Of(snapshot)}");

@@ -3,13 +3,16 @@ using Pryv.Consensus.Core;
 
 namespace Simulation;
 
-/// <summary>Election safety: one leader a term, one vote a member and term, given only once it is on disk (Raft, figure 2 and section 5.2).</summary>
+/// <summary>
+/// Checks election safety: one leader per term, and one vote per member and term, sent only after it is on disk (Raft, figure 2
+/// and section 5.2).
+/// </summary>
 public sealed class ElectionCheck
 {
     private readonly Dictionary<Term, MemberId> _leaders = [];
     private readonly Dictionary<(MemberId Voter, Term Term), MemberId> _votes = [];
 
-    /// <summary>True when the leader is new.</summary>
+    /// <summary>Returns true the first time the term's leader is recorded.</summary>
     public bool Leads(MemberId member, Term term)
     {
         SimulationException.Require(
@@ -17,7 +20,10 @@ public sealed class ElectionCheck
         return _leaders.TryAdd(term, member);
     }
 
-    /// <summary>What votes are asked for is on disk: a crash that undid it would let a second campaign of the term be elected by the votes for the first.</summary>
+    /// <summary>
+    /// A candidate's term and vote must be on disk first. Otherwise, after a crash, a second campaign in the same term could win
+    /// with the votes for the first.
+    /// </summary>
     public static void Asks(Machine machine, RaftCore core, Message.Vote asked)
     {
         var held = machine.Durable.HardState;

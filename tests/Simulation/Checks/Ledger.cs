@@ -3,7 +3,10 @@ using Pryv.Consensus.Core;
 
 namespace Simulation;
 
-/// <summary>What has ever been committed, by the first who knew: from then on nobody may say otherwise (state-machine safety, leader completeness).</summary>
+/// <summary>
+/// Records each entry when any member first commits it. No member may contradict it afterwards (state-machine safety, leader
+/// completeness).
+/// </summary>
 public sealed class Ledger
 {
     private readonly List<(Term Term, Term CommittedIn)> _entries = [];
@@ -11,7 +14,9 @@ public sealed class Ledger
 
     public LogIndex Last => new(_entries.Count);
 
-    /// <summary>A member takes everything up to its commit index for committed; true when some of it is news to all.</summary>
+    /// <summary>
+    /// Records the entries up to a member's commit index. Returns true if no member had committed some of them before.
+    /// </summary>
     public bool Commit(Machine machine, RaftCore core, LogIndex from)
     {
         var news = false;
@@ -28,7 +33,7 @@ public sealed class Ledger
         return news;
     }
 
-    /// <summary>A leader's log holds all that was committed in the terms before its own (Raft, section 5.4.3).</summary>
+    /// <summary>A leader's log must contain every entry committed in earlier terms (Raft, section 5.4.3).</summary>
     public void RequireComplete(Machine leader, RaftCore core)
     {
         for (var index = LogIndex.Max(core.Start.Index, new LogIndex(1)); index <= Last; index = index.Next())
@@ -40,7 +45,7 @@ public sealed class Ledger
         }
     }
 
-    /// <summary>Everybody applies the same command at an index, and has the same state by it.</summary>
+    /// <summary>All members must apply the same command at an index and reach the same state.</summary>
     public void Apply(Machine machine, LogIndex index, ulong command, ulong digest)
     {
         SimulationException.Require(index <= Last, $"{machine.Name} applies {index}, but only {Last} is committed");
@@ -53,7 +58,7 @@ public sealed class Ledger
         _applied[index] = (command, digest);
     }
 
-    /// <summary>A state that came as a whole is the one that others had at its index.</summary>
+    /// <summary>A state installed from a snapshot must equal the state that other members had at its index.</summary>
     public void Replace(Machine machine, LogIndex index, ulong digest) => SimulationException.Require(
         !_applied.TryGetValue(index, out var known) || known.Digest == digest,
         $"state-machine safety: {machine.Name} installs another digest at {index}");

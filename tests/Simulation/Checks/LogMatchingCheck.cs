@@ -2,7 +2,10 @@ using Pryv.Consensus;
 
 namespace Simulation;
 
-/// <summary>Log matching, by induction: an entry's index and term name its contents and the term of the entry before, on every disk (Raft, section 5.3).</summary>
+/// <summary>
+/// Checks log matching by induction: on every disk, an entry's index and term determine its contents and the term of the
+/// preceding entry (Raft, section 5.3).
+/// </summary>
 public sealed class LogMatchingCheck
 {
     private readonly Dictionary<LogPosition, (Term? Before, ulong Contents)> _entries = [];

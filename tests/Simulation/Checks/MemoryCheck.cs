@@ -3,12 +3,14 @@ using Pryv.Consensus.Core;
 
 namespace Simulation;
 
-/// <summary>What a member never takes back: its term, its vote and, as long as it runs, its commit index.</summary>
+/// <summary>
+/// Checks that a member never regresses its term or forgets its vote, and that its commit index never decreases while it runs.
+/// </summary>
 public sealed class MemoryCheck
 {
     private readonly Dictionary<MemberId, (Term Term, LogIndex Commit)> _running = [];
 
-    /// <summary>After a restart: what was on disk is there.</summary>
+    /// <summary>After a restart, the member must find the term and vote that were on disk.</summary>
     public static void Opened(Machine machine, HardState found)
     {
         var held = machine.Durable.HardState;
@@ -18,10 +20,10 @@ public sealed class MemoryCheck
             $"{machine.Name} had voted for {held.VotedFor} in term {held.Term} and forgot it");
     }
 
-    /// <summary>The commit index may begin again where the disk knows it to be.</summary>
+    /// <summary>After a restart, the commit index may fall back to the value on disk.</summary>
     public void Started(Machine machine, RaftCore core) => _running[machine.Member] = (core.Term, core.Commit);
 
-    /// <summary>The commit index up to which has been looked at before.</summary>
+    /// <summary>Returns the commit index from the previous step.</summary>
     public LogIndex Stepped(Machine machine, RaftCore core)
     {
         var (term, commit) = _running[machine.Member];

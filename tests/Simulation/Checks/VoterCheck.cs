@@ -4,14 +4,18 @@ using Pryv.Consensus.Membership;
 
 namespace Simulation;
 
-/// <summary>Invariant 8: two voters only where somebody asked for them, and nobody votes who has not caught up.</summary>
-/// <param name="durability">Knows what is on the disks.</param>
-/// <param name="mayLack">So many entries may one lack that counts as caught up.</param>
+/// <summary>
+/// Invariant 8: there are exactly two voters only if that was requested, and no member becomes a voter before it has caught up.
+/// </summary>
+/// <param name="durability">Knows the contents of the disks.</param>
+/// <param name="mayLack">Maximum number of entries that a caught-up member may lack.</param>
 public sealed class VoterCheck(DurabilityCheck durability, int mayLack)
 {
     private readonly Dictionary<MemberId, Configuration> _seen = [];
 
-    /// <summary>Two voters were asked for: by the start of the cluster, or by a rejoin that drops the old member at once.</summary>
+    /// <summary>
+    /// Whether two voters are allowed, because the cluster started that way or a rejoin removes the old member immediately.
+    /// </summary>
     public bool MayBeTwo { get; set; }
 
     public void Stepped(Machine machine, RaftCore core)

@@ -3,10 +3,12 @@ using Pryv.Consensus.Wire;
 
 namespace Simulation;
 
-/// <summary>Convergence: one leader, one configuration, every member has applied everything, all have the same state.</summary>
+/// <summary>
+/// Checks convergence: one leader, one configuration, and all members have applied everything and have the same state.
+/// </summary>
 public static class WhyNotWhole
 {
-    /// <summary>Null when the cluster is whole.</summary>
+    /// <summary>Returns why the cluster has not converged, or null if it has.</summary>
     public static string? Tell(Cluster cluster)
     {
         if (cluster.Leader() is not { Process: { } leader } machine)
@@ -30,7 +32,7 @@ public static class WhyNotWhole
             .FirstOrDefault(reason => reason is not null);
     }
 
-    /// <summary>By contents: the index of a configuration is forgotten with its entry.</summary>
+    /// <summary>Compares by content, because a configuration's index is lost when its entry is compacted.</summary>
     public static bool IsSame(Configuration left, Configuration right) =>
         left == right || ConfigurationCodec.Encode(left).Span.SequenceEqual(ConfigurationCodec.Encode(right).Span);
 

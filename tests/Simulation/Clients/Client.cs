@@ -4,8 +4,8 @@ using Pryv.Consensus.Replication;
 namespace Simulation;
 
 /// <summary>
-/// Does one operation after the other. A write is tried again under the same number until its answer comes; one that is
-/// given up stays open in the history, and the client goes on under a new name, as a process does that was started anew.
+/// Runs one operation at a time. A write is retried with the same request number until it is answered. An abandoned write stays
+/// open in the history, and the client continues under a new id, like a restarted process.
 /// </summary>
 public sealed class Client(Cluster cluster)
 {
@@ -72,7 +72,7 @@ public sealed class Client(Cluster cluster)
         }
     }
 
-    /// <summary>One question to one machine; an answer that comes after the timeout is not looked at.</summary>
+    /// <summary>Sends one request to one machine. An answer after the timeout is ignored.</summary>
     private void Attempt(Action<SimProcess, Action<bool, object?>> ask, Action<object?> succeeded, Action failed)
     {
         var attempt = ++_attempt;
@@ -100,7 +100,9 @@ public sealed class Client(Cluster cluster)
         cluster.Heart.After(Timeout, () => End(false, null));
     }
 
-    /// <summary>Whoever leads no more and does not know it is asked above all: what it says is what may be stale.</summary>
+    /// <summary>
+    /// Prefers a deposed leader that does not know it yet, because its answers are the ones that could be stale.
+    /// </summary>
     private Machine Pick()
     {
         if (cluster.FormerLeader() is { } former && Random.Next(2) == 0)

@@ -1,6 +1,6 @@
 namespace Simulation;
 
-/// <summary>What all clients saw.</summary>
+/// <summary>The operations of all clients, as they observed them.</summary>
 public sealed class History
 {
     private readonly List<Operation> _operations = [];
@@ -18,7 +18,9 @@ public sealed class History
         Writes += operation is { IsWrite: true, IsOpen: false } ? 1 : 0;
     }
 
-    /// <summary>Registers do not see each other, so each is judged for itself (Herlihy and Wing, theorem 1: linearizability is local).</summary>
+    /// <summary>
+    /// Registers are independent, so each is checked separately (Herlihy and Wing, theorem 1: linearizability is local).
+    /// </summary>
     public void RequireLinearizable()
     {
         foreach (var register in _operations.GroupBy(o => o.Key).OrderBy(g => g.Key))

@@ -1,9 +1,9 @@
 namespace Simulation;
 
 /// <summary>
-/// Judges a history of one register: is there an order of the operations, each somewhere between its begin and end, in
-/// which every read sees the last write and every write replaces what it says? The search is Wing and Gong's with Lowe's
-/// memory ("Testing for linearizability", 2017): what has been placed and the value then tell whether it has been tried.
+/// Checks the history of one register: is there an order of the operations, each between its start and end, in which every read
+/// sees the last write and every write replaces the value it reported? The search is Wing and Gong's with Lowe's memoization
+/// ("Testing for linearizability", 2017), keyed by the placed operations and the current value.
 /// </summary>
 public static class Linearizability
 {
@@ -12,12 +12,12 @@ public static class Linearizability
         var all = history.ToList();
         var seen = all.Where(o => !o.IsWrite || o.Before is not null).Select(o => o.IsWrite ? o.Before!.Value : o.Value).ToHashSet();
 
-        // A write without an answer that nobody saw constrains nothing: it may never have happened.
+        // An unanswered write whose value was never observed constrains nothing, because it may never have happened.
         var operations = all.Where(o => !o.IsOpen || (o.IsWrite && seen.Contains(o.Value))).OrderBy(o => o.Begin).ToArray();
         return new Search(operations).Run();
     }
 
-    /// <summary>A depth-first search with a stack of its own, for histories are longer than call stacks are deep.</summary>
+    /// <summary>A depth-first search with an explicit stack, because long histories would overflow the call stack.</summary>
     private sealed class Search(Operation[] operations)
     {
         private readonly HashSet<(UInt128 Placed, int First, long Value)> _tried = [];
@@ -42,7 +42,7 @@ public static class Linearizability
             return false;
         }
 
-        /// <summary>Next may come whatever began before the first end among those not yet placed.</summary>
+        /// <summary>Any operation that started before the earliest end among the unplaced operations may come next.</summary>
         private void PushNext(State state)
         {
             var deadline = long.MaxValue;
@@ -66,8 +66,8 @@ public static class Linearizability
             : operation.Value == value;
     }
 
-    /// <param name="First">The first operation that is not placed; all before it are.</param>
-    /// <param name="Placed">Which of the 128 from <paramref name="First"/> on are placed.</param>
+    /// <param name="First">The first unplaced operation. All earlier ones are placed.</param>
+    /// <param name="Placed">Bit mask of the placed operations among the 128 starting at <paramref name="First"/>.</param>
     private readonly record struct State(int First, UInt128 Placed, long Value)
     {
         private const int Window = 128;

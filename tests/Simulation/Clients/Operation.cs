@@ -1,12 +1,13 @@
 namespace Simulation;
 
-/// <summary>One operation on a register as its client saw it.</summary>
+/// <summary>One operation on a register, as its client observed it.</summary>
 /// <param name="Key">The register.</param>
-/// <param name="IsWrite">Whether <paramref name="Value"/> was written; it was read otherwise.</param>
-/// <param name="Value">The value; no two writes have the same.</param>
-/// <param name="Before">What a write replaced; null when its reply never came.</param>
-/// <param name="Begin">When it was asked for.</param>
-/// <param name="End">When its answer came; <see cref="long.MaxValue"/> when it never did, it may take effect at any time then.</param>
+/// <param name="IsWrite">Whether <paramref name="Value"/> was written rather than read.</param>
+/// <param name="Value">The value. Every write has a unique one.</param>
+/// <param name="Before">The value that a write replaced, or null if its reply never arrived.</param>
+/// <param name="Begin">When the request was sent.</param>
+/// <param name="End">When the reply arrived, or <see cref="long.MaxValue"/> if it never did. The operation may then take effect
+/// at any later time.</param>
 public sealed record Operation(int Key, bool IsWrite, long Value, long? Before, long Begin, long End)
 {
     public bool IsOpen => End == long.MaxValue;

@@ -4,21 +4,26 @@ using Pryvd.Model.Components;
 
 namespace Simulation.Components;
 
-/// <summary>What must hold at each moment of a run. To judge it, this hears all reports, and lets instances write all the time.</summary>
+/// <summary>
+/// Checks the invariants that must hold throughout a run. To do so it observes all reports and makes instances write
+/// continuously.
+/// </summary>
 internal sealed class ComponentChecks(ComponentRun run)
 {
     private readonly Dictionary<(int Leader, string Node), (string Run, long Sequence, long At, bool MachineEnds)> _heard = [];
     private readonly Dictionary<InstanceId, long> _written = [];
     private int _looked;
 
-    /// <summary>After each millisecond.</summary>
+    /// <summary>Called after each millisecond.</summary>
     public void Tick()
     {
         RequireOne();
         Write();
     }
 
-    /// <summary>A report has come to a leader. What comes late, after a later one of the same life, says nothing of now.</summary>
+    /// <summary>
+    /// Records a report that reached a leader. A report that arrives after a newer one from the same daemon run is ignored.
+    /// </summary>
     public void Hear(SimNode leader, AgentReport report)
     {
         var known = _heard.GetValueOrDefault((leader.Number, report.NodeId));
@@ -28,7 +33,10 @@ internal sealed class ComponentChecks(ComponentRun run)
         }
     }
 
-    /// <summary>H2: nobody is called dead but by its own word, or by a leader that has led, and heard nothing of the node, for the dead timeout on its own clock.</summary>
+    /// <summary>
+    /// H2: a node is declared dead only if it announced its shutdown, or if the leader has led without a report from it for the
+    /// dead timeout, on the leader's own clock.
+    /// </summary>
     public void RequireSilence(SimNode leader, ChangeNodeState? verdict)
     {
         if (verdict?.To != NodeState.Dead.Word() || _heard.GetValueOrDefault((leader.Number, verdict.Node)).MachineEnds)
@@ -40,7 +48,7 @@ internal sealed class ComponentChecks(ComponentRun run)
         SimulationException.Require(silence >= run.State.At(leader.Applied).Settings.DeadTimeoutMs - 1, $"n{leader.Number} calls {verdict.Node} dead after {silence:F0} ms");
     }
 
-    /// <summary>Invariant 11: the data of an instance is in one place, whole.</summary>
+    /// <summary>Invariant 11: an instance starts only with all the data that it has written.</summary>
     public void RequireAllWrites(SimNode node, InstanceId instance)
     {
         if (run.Writes && node.Disk.Homes.TryGetValue(instance, out var home))
@@ -49,7 +57,7 @@ internal sealed class ComponentChecks(ComponentRun run)
         }
     }
 
-    /// <summary>S8: it goes on with what its standby has, and what it wrote since is lost.</summary>
+    /// <summary>S8: the instance continues with its standby's data, and its later writes are lost.</summary>
     public void GiveUp(InstanceId instance, long written)
     {
         SimulationException.Require(written <= _written.GetValueOrDefault(instance), $"the standby of {instance} has writes that nobody made");
@@ -57,10 +65,13 @@ internal sealed class ComponentChecks(ComponentRun run)
         _written[instance] = written;
     }
 
-    /// <summary>H4, invariant 7: never two of an exclusive instance at a time, leased or at home. A machine that stands still runs nothing.</summary>
+    /// <summary>
+    /// H4, invariant 7: an exclusive instance never runs twice at the same time, whether it is leased or bound to its home. A
+    /// frozen machine counts as running nothing.
+    /// </summary>
     private void RequireOne()
     {
-        // There can be two where there were not only after a start, or when a machine goes on.
+        // A duplicate can appear only after a start or when a frozen machine resumes, so the check is skipped otherwise.
         var looked = run.Nodes.Sum(node => node.Starts + (node.IsFrozen ? 0 : 1_000_000));
         if (looked == _looked)
         {

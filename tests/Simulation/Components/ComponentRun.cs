@@ -9,14 +9,16 @@ using Pryvd.Model.Components;
 
 namespace Simulation.Components;
 
-/// <summary>A cluster of real overseers and agents under faults, from one seed; time is in milliseconds.</summary>
+/// <summary>
+/// A simulated cluster of real leader loops and agents with fault injection, derived from one seed. Time is in milliseconds.
+/// </summary>
 internal sealed class ComponentRun
 {
-    /// <summary>Arguments of commands whose instances fail their checks, or pass them and are not what they should be.</summary>
+    /// <summary>Command arguments that make an instance fail its health checks, or pass them but fail verification.</summary>
     public const string Unhealthy = "--unhealthy";
     public const string Unverified = "--unverified";
 
-    /// <summary>The cluster's time when a run begins.</summary>
+    /// <summary>The cluster time at the start of a run.</summary>
     public const long StartMs = 1_800_000_000_000;
 
     private const int ElectionMs = 600;
@@ -48,13 +50,13 @@ internal sealed class ComponentRun
 
     public bool IsCalm { get; set; }
 
-    /// <summary>Instances that keep data write all the time, and none may start without what was written before.</summary>
+    /// <summary>Whether stateful instances write continuously. Each start must then find all earlier writes.</summary>
     public bool Writes { get; init; }
 
-    /// <summary>A user who writes all the time; null for none.</summary>
+    /// <summary>A user who writes continuously, or null if there is none.</summary>
     public SimClient? Client { get; init; }
 
-    /// <summary>Copies that write and follow; null where they only have roles.</summary>
+    /// <summary>Simulates the data of replicas. Null if replicas only have roles.</summary>
     public SimReplication? Replication { get; set; }
 
     public ComponentChecks Checks { get; }
@@ -78,12 +80,12 @@ internal sealed class ComponentRun
 
     public int Starts { get; private set; }
 
-    /// <summary>From -1 to 1; the ends are where margins are spent.</summary>
+    /// <summary>Returns a value from -1 to 1. The extremes are favored, because they use up the safety margins.</summary>
     private double Drift() => _random.Next(2) == 0 ? (_random.Next(2) * 2) - 1 : (_random.NextDouble() * 2) - 1;
 
     public IEnumerable<string> Notes => _notes;
 
-    /// <summary>At most that long, at least one millisecond.</summary>
+    /// <summary>Returns a random delay from 1 ms up to the maximum.</summary>
     public int Delay(int most) => 1 + _random.Next(most);
 
     public int Next(int exclusive) => _random.Next(exclusive);
@@ -98,10 +100,10 @@ internal sealed class ComponentRun
 
     public void HealLinks() => _cuts.Clear();
 
-    /// <summary>Whether a quorum answers the node as its leader now.</summary>
+    /// <summary>Whether a quorum currently accepts the node as its leader.</summary>
     public bool Leads(SimNode node) => node == _leader && node.Overseer.ThinksItLeads && HasQuorum(node);
 
-    /// <summary>As the leader's session does it: first what nodes of older versions allow.</summary>
+    /// <summary>Commits a command as the leader's session does, after checking that nodes of older versions allow it.</summary>
     public (LogIndex Index, CommandReply Reply) Commit(CommandEnvelope command)
     {
         if (CommandVersions.Of(command) > (_leader?.Knows ?? CommandVersions.Known))
@@ -122,7 +124,9 @@ internal sealed class ComponentRun
         return Write(command);
     }
 
-    /// <summary>M13: no node ever stops at a command of a newer version. Those that are down apply it later.</summary>
+    /// <summary>
+    /// M13: no node may ever stop at a command of a newer version. Nodes that are down apply the command later.
+    /// </summary>
     private (LogIndex Index, CommandReply Reply) Write(CommandEnvelope command)
     {
         var needs = Math.Max(CommandVersions.Of(command), command.RaiseClusterVersion?.Version ?? 0);
@@ -136,7 +140,9 @@ internal sealed class ComponentRun
         return committed;
     }
 
-    /// <summary>A report goes to whom its node takes for the leader: the present one, or one that does not know yet that it was deposed.</summary>
+    /// <summary>
+    /// Sends a report to a node that believes it leads: the current leader, or one that does not yet know it was deposed.
+    /// </summary>
     public void Send(SimNode from, AgentReport report, Action<AgentReportReply?> answer)
     {
         var leaders = Nodes.Where(node => node.Overseer.ThinksItLeads).ToList();
@@ -166,7 +172,7 @@ internal sealed class ComponentRun
         }
     }
 
-    /// <summary>Lets time pass, a millisecond at a time, and looks after each whether a promise was broken.</summary>
+    /// <summary>Advances time one millisecond at a time and checks the invariants after each.</summary>
     public void Pass(long ms)
     {
         for (var end = Heart.Now + ms; Heart.Now < end;)
@@ -201,7 +207,7 @@ internal sealed class ComponentRun
         PutComponent = new PutComponent { Writes = { new ComponentWrite { Name = spec.Name, SpecJson = SpecJson.Write(spec) } } },
     });
 
-    /// <summary>All nodes know the newest command set, or an older one, and the cluster uses it.</summary>
+    /// <summary>Makes all nodes report the given command version (by default the newest), and raises the cluster to it.</summary>
     public void Raise(uint version = CommandVersions.Known)
     {
         foreach (var node in State.Newest.Nodes.Living.ToList())
@@ -259,7 +265,7 @@ internal sealed class ComponentRun
         }
     });
 
-    /// <summary>A leader without a quorum is replaced; it learns of that late, or when it hears of the next one.</summary>
+    /// <summary>Replaces a leader without a quorum. The old leader finds out late, or when it hears from the new one.</summary>
     private void Elect()
     {
         if (_leader is { Overseer.ThinksItLeads: true } && HasQuorum(_leader))
@@ -285,7 +291,7 @@ internal sealed class ComponentRun
         _leader.Lead();
     }
 
-    /// <summary>A leader makes way for another node.</summary>
+    /// <summary>Transfers leadership to another node.</summary>
     public void HandOver(SimNode from)
     {
         if (_leader == from && Nodes.Where(node => node != from && HasQuorum(node) && !node.IsStalled).ToList() is { Count: > 0 } able)

@@ -6,8 +6,9 @@ using Xunit.Abstractions;
 namespace Simulation.Components;
 
 /// <summary>
-/// Real overseers and real agents under fire (H2, H4, invariant 7): never two of a leased instance at once; what may move is elsewhere in time; all is whole
-/// again when the faults end. SIM_COMPONENT_SEEDS says how many, SIM_COMPONENT_SEED picks one and shows its course.
+/// Real leader loops and agents with fault injection (H2, H4, invariant 7): a leased instance never runs twice, movable instances
+/// fail over in time, and everything recovers when the faults end. SIM_COMPONENT_SEEDS sets the number of seeds;
+/// SIM_COMPONENT_SEED runs a single seed and shows its log.
 /// </summary>
 public sealed class ComponentTests(ITestOutputHelper output)
 {
@@ -75,7 +76,9 @@ public sealed class ComponentTests(ITestOutputHelper output)
         Assert.InRange(slowest, 0, DeadMs + most);
     }
 
-    /// <summary>Invariant 9: a planned restart that is shorter than its grace ends and moves nothing, and costs no failover its time.</summary>
+    /// <summary>
+    /// Invariant 9: a planned restart within its grace period stops and moves nothing, and does not slow down a later failover.
+    /// </summary>
     [Fact]
     public void After_a_planned_restart_a_dead_node_is_replaced_as_fast_as_ever()
     {
@@ -107,7 +110,10 @@ public sealed class ComponentTests(ITestOutputHelper output)
         output.WriteLine($"all elsewhere within {slowest} ms of simulated time, {DeadMs} ms is the dead timeout");
     }
 
-    /// <summary>Invariant 9: nobody waits for a machine that goes down to fall silent. The leader's own gives its instances away before an election.</summary>
+    /// <summary>
+    /// Invariant 9: the cluster does not wait for the dead timeout when a machine shuts down. A leader that shuts down reassigns
+    /// its instances before an election.
+    /// </summary>
     [Theory]
     [InlineData(false, 1_500)]
     [InlineData(true, 3_000)]
@@ -135,7 +141,10 @@ public sealed class ComponentTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>M2, invariant 7: a wiped node comes back with its name and its orders, while what its former life started may still hold a lease.</summary>
+    /// <summary>
+    /// M2, invariant 7: a wiped node returns with its name and assignments, while processes started before the wipe may still
+    /// hold a lease.
+    /// </summary>
     [Fact]
     public void A_node_that_lost_its_data_starts_nothing_that_its_former_life_still_runs()
     {
@@ -177,7 +186,9 @@ public sealed class ComponentTests(ITestOutputHelper output)
         Assert.InRange(tried, 10, 20);
     }
 
-    /// <summary>R3, invariant 11: also under a new leader, which has to hear first where the data is.</summary>
+    /// <summary>
+    /// R3, invariant 11: this also holds under a new leader, which must first learn from reports where the data is.
+    /// </summary>
     [Fact]
     public void What_is_placed_again_goes_back_to_its_data()
     {
@@ -192,7 +203,7 @@ public sealed class ComponentTests(ITestOutputHelper output)
             run.Pass(8_000);
             Assert.Single(run.State.Newest.Running.Assignments.All);
 
-            // Another component takes the places that they would get without their data.
+            // Another component occupies the nodes that the instances would get if their data were ignored.
             run.Put(Spec("core", 1) with { Resources = new Resources(1_000, 1_000) });
             run.Pass(5_000);
             var deposed = run.Leader!;
@@ -236,7 +247,7 @@ public sealed class ComponentTests(ITestOutputHelper output)
         run.IsCalm = true;
         run.Pass(20_000);
 
-        // A node that was silent while it was drained is back as that, and ends it now.
+        // A node that was unresponsive during a drain returns as draining, so the drain is ended again.
         Heal(run);
         run.Pass(20_000);
         foreach (var held in run.State.Newest.Running.Assignments.All)
@@ -269,7 +280,9 @@ public sealed class ComponentTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>A person calls the node dead, whether it is or not: now leases alone stand between two of an instance.</summary>
+    /// <summary>
+    /// An operator declares the node dead whether it is or not. Only leases then prevent an instance from running twice.
+    /// </summary>
     private static void Condemn(ComponentRun run, SimNode node)
     {
         if (run.Next(3) > 0)
@@ -333,7 +346,7 @@ public sealed class ComponentTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Several programs, or one: an update may make the one of the other.</summary>
+    /// <summary>Gives the spec two or three parts, so that an update can add or remove a part.</summary>
     internal static ComponentSpec Parts(ComponentSpec spec, bool hasMore) => spec with
     {
         Command = [],

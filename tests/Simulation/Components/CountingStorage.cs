@@ -69,7 +69,7 @@ internal sealed class CountingStorage(ComponentRun run, SimNode node) : INodeSto
         node.Later(TidyMs, Tidy);
     }
 
-    /// <summary>Rounds of standbys: each is whole or does not happen, whoever dies in the middle.</summary>
+    /// <summary>Copies the standbys. A round is atomic, whichever machine dies during it.</summary>
     private void CopyStandbys()
     {
         foreach (var held in run.State.At(node.Applied).Running.Assignments.All.Where(held => held.Standby == node.Id && node.Disk.Standbys.GetValueOrDefault(held.Instance).Job == 0).ToList())

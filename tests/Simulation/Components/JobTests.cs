@@ -7,10 +7,12 @@ using Pryvd.Operations;
 
 namespace Simulation.Components;
 
-/// <summary>R9, R12: jobs of real overseers and agents, whose leader is killed and which are cancelled, at each step that their kind has.</summary>
+/// <summary>
+/// R9, R12: runs jobs on real leader loops and agents, and kills the leader or cancels the job at each of its steps.
+/// </summary>
 public sealed class JobTests
 {
-    /// <summary>Shorter than a lease, which the node of the dead daemon cannot renew.</summary>
+    /// <summary>Shorter than a lease, because a node cannot renew leases while its daemon is down.</summary>
     private const int AwayMs = 1_000;
 
     public static TheoryData<string> StepsOfDrain => [.. DrainJob.Kind.Steps.Skip(1).Select(step => step.Name)];
@@ -37,7 +39,7 @@ public sealed class JobTests
         }
     }
 
-    /// <summary>Those that a restore without trouble has.</summary>
+    /// <summary>The steps of a restore in which nothing fails.</summary>
     public static TheoryData<string> StepsOfRestore => [.. RestoreJob.Kind.Steps.Select(step => step.Name).Where(step => !step.Contains('-', StringComparison.Ordinal))];
 
     [Theory]
@@ -166,7 +168,7 @@ public sealed class JobTests
     {
         for (var seed = 1UL; seed <= 4; seed++)
         {
-            // With five, one may be off for its reboot while the leader's daemon is dead, and there is a quorum.
+            // With five nodes there is still a quorum while one reboots and the leader's daemon is dead.
             var run = new ComponentRun(seed, 5, drift: 0.02, isCalm: true);
             run.Raise();
             run.Put(new ComponentSpec { Name = "core", Count = 8, Command = ["run"], Home = HomePolicy.Anywhere });
@@ -184,7 +186,9 @@ public sealed class JobTests
     private static void Put(ComponentRun run, JobChange change) =>
         Assert.Equal("ok", run.Commit(new CommandEnvelope { Cause = "test", PutJob = JobRecords.Of(change) }).Reply.Code);
 
-    /// <summary>Lets time pass until the job is so, and looks all the while that no component has more than one instance down.</summary>
+    /// <summary>
+    /// Advances time until the job meets the condition, and checks throughout that no component has more than one instance down.
+    /// </summary>
     private static void Until(ComponentRun run, Func<Job, bool> isSo)
     {
         for (var waited = 0; !isSo(Newest(run)); waited += 10)

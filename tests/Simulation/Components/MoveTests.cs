@@ -8,8 +8,8 @@ using Pryvd.Operations;
 namespace Simulation.Components;
 
 /// <summary>
-/// S1, invariant 11: an instance that writes all the time moves with its data, while machines die at each step that the job has. Whatever becomes of
-/// the job, the instance runs in one place with every write.
+/// S1, invariant 11: an instance that writes continuously moves with its data, while machines die at each step of the job.
+/// However the job ends, the instance runs on one node with every write.
 /// </summary>
 public sealed class MoveTests
 {
@@ -21,7 +21,7 @@ public sealed class MoveTests
         from who in (string[])["leader", "source", "target"]
         select new object[] { step.Name, who };
 
-    /// <summary>Those that do something here: other copies take over in <see cref="ReplicaTests"/>.</summary>
+    /// <summary>The steps that apply without replicas. The switchover steps are tested in <see cref="ReplicaTests"/>.</summary>
     private static IEnumerable<JobStep> Own => MoveJob.Kind.Steps.Skip(1).Where(step => SwitchoverJob.AsPart.All(other => other.Name != step.Name));
 
     public static TheoryData<string> StepsWithWayBack => [.. Own.Where(step => !step.IsFinal).Select(step => step.Name)];
@@ -32,13 +32,13 @@ public sealed class MoveTests
     {
         var (source, target) = Begin(run);
         Until(run, job => job.Step == step || !job.IsOpen);
-        var victim = who == "leader" ? run.Leader! : who == "source" ? source : target;
+        var victim = who switch { "leader" => run.Leader!, "source" => source, _ => target };
         victim.CutPower();
         run.Heart.After(seed % 2 == 0 ? 1_000 : 20_000, victim.Start);
         RequireOneHome(run, source, target);
     });
 
-    /// <summary>Somebody brings an old image of the disk back.</summary>
+    /// <summary>Simulates an operator who restores an old image of the disk.</summary>
     [Fact]
     public void Moves_keep_an_older_copy_from_being_taken_for_the_home() => Each((run, _) =>
     {
@@ -56,7 +56,10 @@ public sealed class MoveTests
         RequireAllWell(run);
     });
 
-    /// <summary>S7: it gets another node, whoever leads meanwhile, and starts there only when somebody has brought its data.</summary>
+    /// <summary>
+    /// S7: the instance gets another node even if the leader changes, and starts there only after an operator has provided its
+    /// data.
+    /// </summary>
     [Fact]
     public void What_was_on_a_machine_that_is_gone_for_good_never_starts_without_its_data() => Each((run, seed) =>
     {
@@ -110,7 +113,7 @@ public sealed class MoveTests
         RequireAllWell(run);
     });
 
-    /// <summary>Invariant 7: it is held on a lease, and the old run has ended for certain before the new one begins.</summary>
+    /// <summary>Invariant 7: the instance is leased, and the old run has certainly ended before the new one starts.</summary>
     [Theory]
     [InlineData("nobody")]
     [InlineData("leader")]
@@ -127,7 +130,7 @@ public sealed class MoveTests
         Until(run, job => job.Step == "switch" || !job.IsOpen);
         if (who != "nobody")
         {
-            var victim = who == "leader" ? run.Leader! : who == "source" ? source : target;
+            var victim = who switch { "leader" => run.Leader!, "source" => source, _ => target };
             victim.CutPower();
             run.Heart.After(seed % 2 == 0 ? 1_000 : 20_000, victim.Start);
         }
@@ -139,7 +142,7 @@ public sealed class MoveTests
         Assert.True(who != "nobody" || held.Node == target.Id);
     });
 
-    /// <summary>R12: it is not stopped by a reboot of its machine.</summary>
+    /// <summary>R12: the reboot of a machine does not stop the instance.</summary>
     [Fact]
     public void What_moves_by_itself_leaves_each_machine_of_a_roll_before_it_reboots() => Each((run, seed) =>
     {
@@ -176,7 +179,7 @@ public sealed class MoveTests
         }
     }
 
-    /// <summary>One program, or several that make up an instance.</summary>
+    /// <summary>Returns a spec with one process for even seeds, and with several parts for odd seeds.</summary>
     private static ComponentSpec Spec(int seed) => seed % 2 == 0 ? Spec() : ComponentTests.Parts(Spec(), hasMore: true);
 
     private static ComponentSpec Spec() => new()
@@ -202,7 +205,7 @@ public sealed class MoveTests
         RequireAllWell(run);
     }
 
-    /// <summary>Each runs where it belongs, and no other machine takes what it has for the home.</summary>
+    /// <summary>Asserts that each instance runs on its assigned node, and that no other machine has a home for it.</summary>
     private static void RequireAllWell(ComponentRun run)
     {
         run.Pass(30_000);

@@ -7,7 +7,10 @@ using Xunit.Abstractions;
 
 namespace Simulation.Components;
 
-/// <summary>H3, H4, invariant 7: however nodes, links, clocks and daemons fail, no instance ever has two primaries, and each has one again when the faults end.</summary>
+/// <summary>
+/// H3, H4, invariant 7: however nodes, links, clocks and daemons fail, no instance ever has two primaries, and each has one again
+/// when the faults end.
+/// </summary>
 public sealed class ReplicaTests(ITestOutputHelper output)
 {
     private const int DeadMs = 5_000;
@@ -21,7 +24,7 @@ public sealed class ReplicaTests(ITestOutputHelper output)
         Hooks = new SortedDictionary<string, HookSpec>(StringComparer.Ordinal) { [HookNames.Follow] = new(["hook"], 1_000), [HookNames.Promote] = new(["hook"], 1_000) },
     };
 
-    /// <summary>SIM_COMPONENT_SEEDS says how many, SIM_COMPONENT_SEED picks one and shows its course.</summary>
+    /// <summary>SIM_COMPONENT_SEEDS sets the number of seeds; SIM_COMPONENT_SEED runs a single seed and shows its log.</summary>
     [Fact]
     public void Copies_never_have_two_primaries_and_have_one_again()
     {
@@ -46,7 +49,7 @@ public sealed class ReplicaTests(ITestOutputHelper output)
         Assert.True(only is not null || changes > (long)seeds, "little happened");
     }
 
-    /// <summary>H3: the dead timeout, and a moment for the change of roles.</summary>
+    /// <summary>H3: failover takes the dead timeout plus a short time for the role change.</summary>
     [Theory]
     [InlineData(false, 1_000)]
     [InlineData(true, 3_000)]
@@ -76,7 +79,7 @@ public sealed class ReplicaTests(ITestOutputHelper output)
         Assert.InRange(slowest, 0, DeadMs + most);
     }
 
-    /// <summary>H3: what only machines have that will not come back is a person's to give up.</summary>
+    /// <summary>H3: only an operator may abandon writes that exist only on machines that will not return.</summary>
     [Fact]
     public void When_a_primary_and_a_follower_die_at_once_the_last_copy_takes_over_only_when_a_person_says_so() => Each(run =>
     {
@@ -115,7 +118,7 @@ public sealed class ReplicaTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>H3, R9: the job goes on or is taken back, and there is one primary in the end.</summary>
+    /// <summary>H3, R9: the job completes or is rolled back, and there is one primary in the end.</summary>
     [Theory]
     [MemberData(nameof(Deaths))]
     public void A_switchover_leaves_one_primary_whoever_dies_at_whichever_step(string step, string who)
@@ -142,7 +145,7 @@ public sealed class ReplicaTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>H3: nobody has to ask for the change of roles.</summary>
+    /// <summary>H3: the switchover happens automatically.</summary>
     [Fact]
     public void A_primary_whose_node_is_drained_lets_another_copy_take_over_first() => Each(run =>
     {
@@ -227,7 +230,7 @@ public sealed class ReplicaTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>S5: the primary gets the data of a backup, and its followers begin anew.</summary>
+    /// <summary>S5: the primary gets the data of a backup, and its followers start empty.</summary>
     [Theory]
     [MemberData(nameof(DeathsInRestore))]
     public void A_restore_leaves_one_primary_whoever_dies_at_whichever_step(string step, string who)
@@ -257,7 +260,7 @@ public sealed class ReplicaTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>For some seconds. The job ends, and all copies run.</summary>
+    /// <summary>Cuts the power for a few seconds, then requires that the job ends and all replicas run.</summary>
     private static void LosePower(ComponentRun run, SimNode? victim)
     {
         victim?.CutPower();
@@ -286,7 +289,7 @@ public sealed class ReplicaTests(ITestOutputHelper output)
         }
     }
 
-    /// <returns>How often an instance got another primary.</returns>
+    /// <returns>How often an instance got a new primary.</returns>
     private static long Live(ComponentRun run)
     {
         run.Raise();

@@ -10,8 +10,8 @@ using Pryvd.Model.Users;
 namespace Simulation.Components;
 
 /// <summary>
-/// What consensus gives, without how: one order of commands, and the state after each. The clusters of <see cref="SimRun"/> show that the real
-/// log gives that; here it is taken for granted, so that time goes to leaders, agents and clocks.
+/// An idealized consensus log: one order of commands, and the state after each. <see cref="SimRun"/> shows that the real log
+/// provides this. Here it is assumed, so that simulation time is spent on leaders, agents and clocks.
 /// </summary>
 internal sealed class ReplicatedState : IRecords
 {
@@ -32,7 +32,7 @@ internal sealed class ReplicatedState : IRecords
         (envelope.Version, envelope.TimeMs) = (1, nowMs);
         var index = Last.Next();
 
-        // Through the wire, so that nothing is shared with who proposed it.
+        // Serializes and parses the command, so that no objects are shared with the proposer.
         var outcome = _applier.Apply(Newest, this, new EntryCommand(index, CommandEnvelope.Parser.ParseFrom(envelope.ToByteArray())));
         _states.Add(outcome.Fault is null ? outcome.After : throw new InvalidOperationException($"{envelope.CommandCase} was refused because of a fault", outcome.Fault));
         for (var i = 0; i < outcome.Changes.Count; i++)

@@ -4,7 +4,10 @@ using Xunit.Abstractions;
 
 namespace Simulation.Components;
 
-/// <summary>H3: machines lose their power, one, some or all at once, and come back in any order. A write that a follower has is acknowledged, and stays.</summary>
+/// <summary>
+/// H3: one, some or all machines lose power and return in any order. A write is acknowledged once a follower has it, and must
+/// never be lost.
+/// </summary>
 public sealed class ReplicationTests(ITestOutputHelper output)
 {
     private const ulong Seeds = 40;
@@ -23,13 +26,16 @@ public sealed class ReplicationTests(ITestOutputHelper output)
         output.WriteLine($"{writes} writes");
     }
 
-    /// <summary>Else the test above would show nothing: where nobody records which followers are in sync, the first copies that are back take over without the rest.</summary>
+    /// <summary>
+    /// Proves that the test above can fail: without a record of which followers are in sync, the first replicas to return take
+    /// over without the others.
+    /// </summary>
     [Fact]
     public void Nodes_of_release_0_2_lose_some() => Assert.Contains(
         "others were acknowledged",
         Assert.ThrowsAny<SimulationException>(() => Enumerable.Range(1, (int)Seeds).ToList().ForEach(seed => Live((ulong)seed, CommandVersions.Second))).Message, StringComparison.Ordinal);
 
-    /// <returns>How many writes were made.</returns>
+    /// <returns>The number of writes made.</returns>
     private static long Live(ulong seed, uint version)
     {
         var run = new ComponentRun(seed, 3 + (int)(seed % 3), drift: 0.02, isCalm: true);

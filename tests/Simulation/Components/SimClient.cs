@@ -3,10 +3,13 @@ using Pryvd.Model.Components;
 
 namespace Simulation.Components;
 
-/// <summary>What an instance has of a user: numbered events, and whether it takes more.</summary>
+/// <summary>An instance's data of a user: numbered events, and whether writes are frozen.</summary>
 internal sealed record SimUser(ImmutableList<int> Events, bool IsFrozen);
 
-/// <summary>A user who writes one event after the other, wherever an instance takes it. The model is the number of the last event: all before it must be there.</summary>
+/// <summary>
+/// A user who writes consecutive events to whichever instance accepts them. The model is the number of the last event: all
+/// earlier events must exist.
+/// </summary>
 internal sealed class SimClient
 {
     private int _acknowledged;
@@ -21,7 +24,7 @@ internal sealed class SimClient
         }
     }
 
-    /// <summary>S2: one instance has the user with all events, each once, and takes more.</summary>
+    /// <summary>S2: exactly one instance has the user, with every event exactly once, and accepts more writes.</summary>
     public void RequireAllIn(InstanceId home, IReadOnlyCollection<SimNode> nodes)
     {
         var (_, instance, user) = Assert.Single(Find(nodes));

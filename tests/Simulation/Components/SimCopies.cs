@@ -4,12 +4,12 @@ using Pryvd.Model.Components;
 
 namespace Simulation.Components;
 
-/// <summary>What a machine does for copies of instances: they hear of their roles from its own state, and take them.</summary>
+/// <summary>Simulates a machine's handling of replicas: they learn their roles from its local state and assume them.</summary>
 internal sealed class SimCopies(ComponentRun run, SimNode node, Action<int, Action> later)
 {
     private readonly Dictionary<InstanceId, (Assignment Order, RoleFacts Role)> _told = [];
 
-    /// <summary>The agent wants to know with what an instance is configured.</summary>
+    /// <summary>Handles the agent's request for an instance's configuration.</summary>
     public void Follow(ClusterState state, Assignment order)
     {
         if (RoleFacts.Of(state, order) is { } role)
@@ -21,7 +21,7 @@ internal sealed class SimCopies(ComponentRun run, SimNode node, Action<int, Acti
 
     public void Leave(InstanceId instance) => _told.Remove(instance);
 
-    /// <summary>A newer state was applied.</summary>
+    /// <summary>Called after a newer state was applied.</summary>
     public void Look(ClusterState state)
     {
         foreach (var (order, role) in _told.Values.ToList())
@@ -50,7 +50,7 @@ internal sealed class SimCopies(ComponentRun run, SimNode node, Action<int, Acti
 
     private string? Problem => !run.IsCalm && run.Next(10) == 0 ? "the hook failed" : null;
 
-    /// <summary>What is so by now: an older word never comes after a newer one.</summary>
+    /// <summary>Sends the current role, so that an older role never arrives after a newer one.</summary>
     private void Tell(InstanceId instance)
     {
         if (_told.TryGetValue(instance, out var told))

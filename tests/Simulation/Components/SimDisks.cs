@@ -4,24 +4,28 @@ using Pryvd.Model.Copies;
 
 namespace Simulation.Components;
 
-/// <summary>Homes on the disk of one machine, each as the number of writes that it holds; and copies of homes that jobs bring.</summary>
+/// <summary>
+/// The disk of one machine: homes, each represented by its number of writes, and the copies that jobs are staging.
+/// </summary>
 internal sealed class SimDisks
 {
     public Dictionary<InstanceId, (long Written, long Job)> Homes { get; } = [];
 
     public Dictionary<(InstanceId Instance, long Job), long> Arriving { get; } = [];
 
-    /// <summary>Standbys: how many writes each holds, of which moment, and the job that makes it the home.</summary>
+    /// <summary>
+    /// For each standby: its number of writes, its snapshot time, and the job that is turning it into the home.
+    /// </summary>
     public Dictionary<InstanceId, (long Written, long MomentMs, long Job, long Term)> Standbys { get; } = [];
 
-    /// <summary>What instances have of the one user whom <see cref="SimClient"/> plays.</summary>
+    /// <summary>Each instance's data of the single user that <see cref="SimClient"/> simulates.</summary>
     public Dictionary<InstanceId, SimUser> Users { get; } = [];
 
-    /// <summary>A home goes on with what a standby had.</summary>
+    /// <summary>Called when a standby becomes the home.</summary>
     public Action<InstanceId, long>? TakenFromStandby { get; init; }
 
-    /// <summary>The rule of the agent's <c>HomeFolders</c>.</summary>
-    /// <returns>False when the data of the order is not here (invariant 11).</returns>
+    /// <summary>Applies the same rule as the agent does when it prepares a home.</summary>
+    /// <returns>False if the assignment's data is not on this disk (invariant 11).</returns>
     public bool Make(Assignment order)
     {
         if (Arriving.Remove((order.Instance, order.HomeJob), out var written))

@@ -3,24 +3,26 @@ using Pryvd.Model.Components;
 
 namespace Simulation.Components;
 
-/// <summary>The runs of one machine: they outlive the daemon, and a leased one is killed when its lease ends on the machine's clock.</summary>
+/// <summary>
+/// The runs of one machine. They outlive the daemon, and a leased run is killed when its lease expires on the machine's clock.
+/// </summary>
 internal sealed class SimGuard
 {
     private readonly Dictionary<(InstanceId Instance, long Run), DriverInstance> _runs = [];
 
     private readonly HashSet<(InstanceId Instance, long Run)> _primaries = [];
 
-    /// <summary>Grows with each start, and when a run becomes a primary.</summary>
+    /// <summary>Incremented on each start, and when a run becomes a primary.</summary>
     public int Starts { get; private set; }
 
     public IReadOnlyList<DriverInstance> All => [.. _runs.Values];
 
     public IEnumerable<DriverInstance> Alive => _runs.Values.Where(run => run.End is null);
 
-    /// <summary>The runs that take writes for all copies of their instance.</summary>
+    /// <summary>The runs that accept writes as the primary of their instance.</summary>
     public IEnumerable<InstanceId> Primaries => Alive.Where(run => _primaries.Contains((run.Instance, run.Run))).Select(run => run.Instance);
 
-    /// <summary>A run becomes the primary.</summary>
+    /// <summary>Makes a run the primary.</summary>
     public void Promote(InstanceId instance, long run)
     {
         Starts++;
@@ -68,7 +70,7 @@ internal sealed class SimGuard
         return _runs[(instance, run)] = known with { End = new RunEnd(cause, null, 9, bootMs) };
     }
 
-    /// <summary>The machine lost power.</summary>
+    /// <summary>Ends all runs, as a power cut does.</summary>
     public void Clear() => _runs.Clear();
 
     public IReadOnlyList<DriverInstance> Fence(long bootMs)

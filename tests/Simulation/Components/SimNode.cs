@@ -7,7 +7,7 @@ using Pryvd.Model.Components;
 
 namespace Simulation.Components;
 
-/// <summary>One machine: its clock, its guard, and, while its daemon is up, the real agent and the real overseer.</summary>
+/// <summary>One machine: its clock, its guard and, while its daemon is up, the real agent and leader loop.</summary>
 internal sealed class SimNode
 {
     private const int MeasuredMs = 20;
@@ -28,17 +28,16 @@ internal sealed class SimNode
 
     public int Number { get; }
 
-    /// <summary>The command set of the program that is installed there.</summary>
+    /// <summary>The command version of the installed pryvd.</summary>
     public uint Knows { get; set; } = Pryvd.Commands.CommandVersions.Known;
 
-    /// <summary>How fast its clock goes.</summary>
+    /// <summary>The speed of the machine's clock relative to simulated time.</summary>
     public double Rate { get; }
 
     public NodeId Id { get; }
 
     public SimGuard Guard { get; private set; } = new();
 
-    /// <summary>The data on its disk.</summary>
     public SimDisks Disk { get; }
 
     public SimOverseer Overseer { get; }
@@ -55,20 +54,20 @@ internal sealed class SimNode
     /// <summary>During a shutdown: the agent has stopped all instances and the leader knows it.</summary>
     public bool HasStoppedAll => _agent is { HasEnded: true };
 
-    /// <summary>All that runs on the machine, under whatever guard.</summary>
+    /// <summary>All runs on the machine, including those of orphaned guards.</summary>
     public IEnumerable<DriverInstance> Alive => Guard.Alive.Concat(_orphans.SelectMany(guard => guard.Alive));
 
-    /// <summary>Copies that take writes.</summary>
+    /// <summary>The replicas that accept writes.</summary>
     public IEnumerable<InstanceId> Primaries => Guard.Primaries.Concat(_orphans.SelectMany(guard => guard.Primaries));
 
     public int Starts => Guard.Starts + _orphans.Sum(guard => guard.Starts);
 
     public bool IsUp => _agent is not null;
 
-    /// <summary>The whole machine stands still for now: daemon, guard and instances.</summary>
+    /// <summary>Whether the entire machine is paused: daemon, guard and instances.</summary>
     public bool IsFrozen { get; set; }
 
-    /// <summary>Its replica applies nothing for now.</summary>
+    /// <summary>Whether the node has temporarily stopped applying the log.</summary>
     public bool IsStalled { get; set; }
 
     public LogIndex Applied { get; private set; } = LogIndex.Zero;
@@ -78,7 +77,7 @@ internal sealed class SimNode
 
     private long BootMs => 1_000_000 + (long)(_run.Heart.Now * Rate);
 
-    /// <summary>The daemon starts; what runs is found again.</summary>
+    /// <summary>Starts the daemon, which adopts the existing runs.</summary>
     public void Start()
     {
         _life++;
@@ -99,7 +98,10 @@ internal sealed class SimNode
         Storage.KillDaemon();
     }
 
-    /// <summary>The daemon is stopped as planned, and starts again after a while; a stop that nobody answers is a stop all the same.</summary>
+    /// <summary>
+    /// Stops the daemon as planned and restarts it later. The daemon stops even if the leader does not acknowledge the planned
+    /// stop.
+    /// </summary>
     public void RestartAsPlanned(int awayMs)
     {
         ToAgent(new AgentEvent.StopPlanned());
@@ -117,9 +119,9 @@ internal sealed class SimNode
         });
     }
 
-    /// <summary>The machine is rebooted: its daemon tells the cluster and stops what runs, for which it has ten seconds.</summary>
-    /// <param name="awayMs">For how long it is off.</param>
-    /// <param name="back">Called when it is on again.</param>
+    /// <summary>Reboots the machine. Its daemon has ten seconds to notify the cluster and stop the instances.</summary>
+    /// <param name="awayMs">How long the machine stays off.</param>
+    /// <param name="back">Called when the machine is on again.</param>
     public void Reboot(int awayMs, Action? back = null)
     {
         ToAgent(new AgentEvent.MachineEnds());
@@ -153,7 +155,9 @@ internal sealed class SimNode
         _orphans.ForEach(guard => guard.Clear());
     }
 
-    /// <summary>The data folder is deleted under a daemon that is down: the guard goes on, and nobody finds it.</summary>
+    /// <summary>
+    /// Deletes the data folder while the daemon is down. The guard keeps running, but the next daemon cannot find it.
+    /// </summary>
     public void LoseData()
     {
         KillDaemon();
@@ -170,7 +174,7 @@ internal sealed class SimNode
         Overseer.Hear(new OverseerEvent.Led(_run.State.At(Applied), Applied, Epoch.First));
     }
 
-    /// <summary>The replica catches up to an index.</summary>
+    /// <summary>Applies the log up to an index.</summary>
     public void Apply(LogIndex index)
     {
         if (IsUp && !IsStalled && !IsFrozen && index > Applied)
@@ -180,7 +184,7 @@ internal sealed class SimNode
         }
     }
 
-    /// <summary>One millisecond of this machine.</summary>
+    /// <summary>Simulates one millisecond on this machine.</summary>
     public void Tick()
     {
         if (IsFrozen)
@@ -223,7 +227,9 @@ internal sealed class SimNode
         Overseer.Hear(new OverseerEvent.Changed(_run.State.At(Applied), Applied));
     }
 
-    /// <summary>Something of this life of the daemon, later; a machine that stands still does it when it goes on.</summary>
+    /// <summary>
+    /// Schedules an action that is dropped if the daemon restarts first. A frozen machine runs it after resuming.
+    /// </summary>
     public void Later(int ms, Action action)
     {
         var life = _life;

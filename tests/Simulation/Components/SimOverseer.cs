@@ -4,7 +4,7 @@ using Pryvd.Planning;
 
 namespace Simulation.Components;
 
-/// <summary>The real overseer of one machine while its daemon is up, and what becomes of its effects.</summary>
+/// <summary>Hosts the real leader loop of one machine while its daemon is up, and carries out its effects.</summary>
 internal sealed class SimOverseer(ComponentRun run, SimNode node, Action<int, Action> later)
 {
     private const int TickMs = 100;
@@ -12,10 +12,10 @@ internal sealed class SimOverseer(ComponentRun run, SimNode node, Action<int, Ac
     private Overseer? _overseer;
     private long _nextTick;
 
-    /// <summary>When it began to lead, the last time.</summary>
+    /// <summary>When the node last became leader.</summary>
     public long LedSince { get; private set; }
 
-    /// <summary>It takes itself for the leader.</summary>
+    /// <summary>Whether the node believes that it is the leader.</summary>
     public bool ThinksItLeads { get; private set; }
 
     /// <summary>What the planner would see now; null while the node does not lead.</summary>
@@ -74,7 +74,9 @@ internal sealed class SimOverseer(ComponentRun run, SimNode node, Action<int, Ac
         }
     }
 
-    /// <summary>A round speaks for the moment in which the quorum answered; what was committed before is applied when it ends.</summary>
+    /// <summary>
+    /// A round reflects the time at which the quorum answered. Entries committed before that are applied when the round ends.
+    /// </summary>
     private void Confirm(long round)
     {
         var leads = run.Leads(node);

@@ -5,8 +5,8 @@ using Pryvd.Model.Components;
 namespace Simulation.Components;
 
 /// <summary>
-/// The data of copies: each primary writes all the time, its followers copy that, now and then late, and a write is acknowledged when one of them has it. Whoever takes
-/// writes must have all that were acknowledged before (H3).
+/// Simulates the data of replicas. Each primary writes continuously, its followers copy the writes with random delays, and a
+/// write is acknowledged once one follower has it. Any primary must have all previously acknowledged writes (H3).
 /// </summary>
 internal sealed class SimReplication(ComponentRun run)
 {
@@ -16,10 +16,10 @@ internal sealed class SimReplication(ComponentRun run)
     private readonly Dictionary<(int Node, InstanceId Instance), (ImmutableList<long> Writes, bool IsOfPrimary)> _data = [];
     private readonly Dictionary<InstanceId, ImmutableList<long>> _acknowledged = [];
 
-    /// <summary>How many were made.</summary>
+    /// <summary>The number of writes made so far.</summary>
     public long Last { get; private set; }
 
-    /// <summary>A person gives up what the next primary lacks.</summary>
+    /// <summary>Simulates an operator who accepts the loss of writes that the next primary lacks.</summary>
     public void GiveUp(InstanceId instance) => _acknowledged.Remove(instance.First);
 
     public void Tick()
@@ -58,7 +58,9 @@ internal sealed class SimReplication(ComponentRun run)
         .Where(other => other != node && !other.IsFrozen && run.State.At(other.Applied).Running.Assignments.PrimaryOf(primary)?.Instance == primary)
         .SelectMany(other => other.Alive.Select(alive => alive.Instance).Where(copy => copy.First == primary.First && !other.Primaries.Contains(copy)).Select(copy => (other, copy))).ToList();
 
-    /// <summary>Who was a primary has writes that nobody else knows, and cannot take over before it has followed.</summary>
+    /// <summary>
+    /// A previous primary may have writes that no other replica has, so it cannot take over until it has followed again.
+    /// </summary>
     private void Ask(SimNode node)
     {
         foreach (var copy in run.State.At(node.Applied).Running.Assignments.On(node.Id).Where(copy => copy.Role != InstanceRole.Alone).ToList())

@@ -5,9 +5,9 @@ using Pryvd.Operations;
 
 namespace Simulation.Components;
 
-/// <summary>One piece of work for a user that moves, as the daemon and the hooks of the example core do it.</summary>
-/// <param name="isWanted">Whether it is under way still.</param>
-/// <param name="end">Told how it ended.</param>
+/// <summary>Simulates one work item of a user move, as the daemon and the hooks of the example core perform it.</summary>
+/// <param name="isWanted">Whether the work is still in progress.</param>
+/// <param name="end">Called with the result.</param>
 internal sealed class SimUserWork(ComponentRun run, SimNode node, Action<int, Action> later, Func<bool> isWanted, Action<WorkState, string> end)
 {
     private const int MostTries = 10;
@@ -41,7 +41,7 @@ internal sealed class SimUserWork(ComponentRun run, SimNode node, Action<int, Ac
         end(WorkState.Done, "");
     }
 
-    /// <summary>The other machine freezes the user first when the copy is the last one. One that does not answer is asked again.</summary>
+    /// <summary>For the final copy, the source freezes the user first. A source that does not answer is retried.</summary>
     private void Export(Job job, UserMove move, int tries) => Later(() =>
     {
         var source = run.Nodes.Single(other => other.Id == run.State.Newest.Running.Assignments.Find(move.From)!.Node);
@@ -62,7 +62,7 @@ internal sealed class SimUserWork(ComponentRun run, SimNode node, Action<int, Ac
         Later(() => Import(move, data.Events));
     });
 
-    /// <summary>Takes what came after the mark.</summary>
+    /// <summary>Imports the events after the cursor.</summary>
     private void Import(UserMove move, IReadOnlyList<int> events)
     {
         var mark = move.Mark.Length == 0 ? 0 : int.Parse(move.Mark, CultureInfo.InvariantCulture);

@@ -7,7 +7,10 @@ using JobWork = Pryvd.Model.Jobs.JobWork;
 
 namespace Simulation.Components;
 
-/// <summary>What jobs want of one machine. A command outlives the daemon that began it; what a daemon does itself is begun again by the next one.</summary>
+/// <summary>
+/// Simulates the work that jobs assign to one machine. A command outlives the daemon that started it; work inside the daemon is
+/// restarted by the next daemon.
+/// </summary>
 internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action> later)
 {
     private const int LastPatienceMs = 15_000;
@@ -22,7 +25,7 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
         where _all.ContainsKey(item.Work.Id)
         select new WorkReport { Id = item.Work.Id, State = _all[item.Work.Id].State.Word(), Detail = _all[item.Work.Id].Detail };
 
-    /// <summary>A newer state was applied.</summary>
+    /// <summary>Called after a newer state was applied.</summary>
     public void Look(ClusterState state)
     {
         foreach (var (job, work) in JobWork.For(state, node.Id))
@@ -81,7 +84,10 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
         }
     }
 
-    /// <summary>As the daemon does it: again and again until the other machine gives its data, which for the last copy is when nothing runs there.</summary>
+    /// <summary>
+    /// Retries, as the daemon does, until the source serves its data. It serves the final copy only after the instance has
+    /// stopped there.
+    /// </summary>
     private void Copy(Job job, JobWork work, long since) => later(run.Delay(500), () =>
     {
         var source = run.Nodes.Single(other => other.Id == MoveJob.SourceOf(run.State.Newest, job)!.Id);
@@ -101,7 +107,7 @@ internal sealed class SimWork(ComponentRun run, SimNode node, Action<int, Action
         }
         else
         {
-            // What is written while it is copied is not in it.
+            // Writes made during the copy are not included in it.
             var data = source.Disk.Homes[instance];
             later(run.Delay(500), () =>
             {

@@ -7,8 +7,9 @@ using Pryvd.Model.Jobs;
 namespace Simulation.Components;
 
 /// <summary>
-/// S8, invariants 7 and 11: instances that write all the time go on with their standby when their machine is gone. However nodes, links, clocks and daemons fail, no home is in two places or
-/// in none, and none loses more than what it wrote after its standby.
+/// S8, invariants 7 and 11: instances that write continuously fail over to their standby when their machine is lost. However
+/// nodes, links, clocks and daemons fail, each instance has exactly one home and loses only the writes made after its standby's
+/// snapshot.
 /// </summary>
 public sealed class StandbyTests
 {
@@ -52,7 +53,7 @@ public sealed class StandbyTests
         Assert.True(failovers > Seeds / 2, $"{failovers} standbys were needed, so little happened");
     }
 
-    /// <summary>A short fault of the network costs no write.</summary>
+    /// <summary>A short outage loses no writes.</summary>
     [Fact]
     public void S8_a_machine_that_is_back_in_time_goes_on_with_all_its_writes()
     {
@@ -67,7 +68,10 @@ public sealed class StandbyTests
         Assert.Empty(run.State.Newest.Jobs);
     }
 
-    /// <summary>Its disk was restored or replaced. The job itself stops the instance, which is then no sign that the data is there.</summary>
+    /// <summary>
+    /// The node's disk was restored or replaced. The job itself stops the instance, so the stopped state does not prove that the
+    /// data exists.
+    /// </summary>
     [Fact]
     public void S8_an_instance_that_has_lost_its_data_goes_on_with_its_standby_although_its_node_answers()
     {

@@ -2,12 +2,12 @@ using Pryvd.Model.Components;
 
 namespace Simulation.Components;
 
-/// <summary>R5, H5, R10: updates with a policy, carried out by real overseers and agents, whose leader dies at each step.</summary>
+/// <summary>R5, H5, R10: updates with a policy on real leader loops and agents, with the leader dying at each step.</summary>
 public sealed class UpdateTests
 {
     private const int Count = 3;
 
-    /// <summary>More commands than an update takes.</summary>
+    /// <summary>More than the number of commands that an update needs.</summary>
     private const int MostSteps = 24;
 
     [Theory]
@@ -63,7 +63,7 @@ public sealed class UpdateTests
         Assert.All(run.State.Newest.Running.Assignments.All, held => Assert.Equal((component.RunVersion, InstanceState.Healthy), (held.RunVersion, run.State.Newest.Running.StatusOf(held)!.State)));
         Assert.Equal(isGood ? 2 : 1, component.RunVersion);
 
-        // A version that fails reaches the canary alone.
+        // A failing version reaches only the canary.
         Assert.Equal(isGood ? 0 : Count - 1, before.Count(item => after[item.Key] == item.Value));
     }
 

@@ -7,7 +7,10 @@ using Pryvd.Model.Components;
 
 namespace Simulation.Components;
 
-/// <summary>M13: clusters of two versions. Whatever is asked for while nodes are upgraded, taken back and killed, no node stops, and instances go on.</summary>
+/// <summary>
+/// M13: mixed-version clusters. Whatever is requested while nodes are upgraded, downgraded and killed, no node stops and
+/// instances keep running.
+/// </summary>
 public sealed class UpgradeTests
 {
     private const int Seeds = 20;
@@ -53,7 +56,7 @@ public sealed class UpgradeTests
         Assert.Equal((needed, starts), (run.State.Newest.Cluster!.ClusterVersion, run.Starts));
     }
 
-    /// <summary>The daemon stops, as planned or not, and another version starts, which says what it knows.</summary>
+    /// <summary>Stops the daemon and starts another version, which reports its command version.</summary>
     private static void Install(ComponentRun run, SimNode node, uint knows)
     {
         node.KillDaemon();
@@ -64,8 +67,11 @@ public sealed class UpgradeTests
         run.Commit(new CommandEnvelope { ReportNode = new ReportNode { NodeId = node.Id.Value, Address = $"10.0.0.{node.Number}:7411", Datacenter = "dc1", Version = "0.1.0", CommandVersion = knows } });
     }
 
-    /// <summary>Each command that there is, with each of its newer fields and words; most are refused for what they hold, after their version was judged.</summary>
-    /// <returns>The highest version with which any of them does all that it can.</returns>
+    /// <summary>
+    /// Sends every command with each of its newer fields and values. Most are refused for their content, but only after the
+    /// version check.
+    /// </summary>
+    /// <returns>The highest version that any of the commands needs for its full effect.</returns>
     private static uint TryAll(ComponentRun run, SeededRandom random)
     {
         var needed = CommandVersions.First;
@@ -89,7 +95,7 @@ public sealed class UpgradeTests
         return needed;
     }
 
-    /// <summary>Ways to set a field of a message: empty, and with each part that it may have.</summary>
+    /// <summary>Returns ways to set a field of a message: empty, and with each possible subfield.</summary>
     private static IEnumerable<Action<IMessage>> Samples(FieldDescriptor field, int depth)
     {
         if (field.FieldType == FieldType.Message && !field.IsMap)

@@ -6,7 +6,7 @@ using Pryvd.Operations;
 
 namespace Simulation.Components;
 
-/// <summary>S2: a user who writes all the time moves to another instance, while machines die at each step that the job has.</summary>
+/// <summary>S2: a user who writes continuously moves to another instance, while machines die at each step of the job.</summary>
 public sealed class UserMoveTests
 {
     private const int Seeds = 3;
@@ -43,7 +43,7 @@ public sealed class UserMoveTests
         Begin(run);
         Until(run, job => job.Step == step || !job.IsOpen);
 
-        // Somewhere in the middle of what the step does.
+        // Advances to a random point within the step.
         run.Pass(run.Next(400));
         var victim = who switch
         {

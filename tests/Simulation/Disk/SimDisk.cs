@@ -3,9 +3,9 @@ using Pryv.Consensus.Log;
 namespace Simulation.Disk;
 
 /// <summary>
-/// A folder in memory that forgets at a crash what a real one may forget: each sector of an unflushed write is lost or
-/// kept for itself, and of the creates, renames and deletes since the folder was flushed a first part is kept.
-/// The same seed and calls give the same outcome.
+/// An in-memory folder that loses in a crash what a real one may lose. Each sector of an unflushed write is lost or kept
+/// independently, and only a prefix of the creates, renames and deletes since the last folder flush is kept. The same seed and
+/// calls give the same outcome.
 /// </summary>
 public sealed class SimDisk(int seed) : IDisk
 {
@@ -16,7 +16,7 @@ public sealed class SimDisk(int seed) : IDisk
 
     public SimDiskFaults Faults { get; } = new();
 
-    /// <summary>How many crashes there were; files opened before the last one cannot be used any more.</summary>
+    /// <summary>The number of crashes so far. Files opened before the last crash can no longer be used.</summary>
     public int Boots { get; private set; }
 
     public IReadOnlyList<string> List() => [.. _seen.Keys];
@@ -63,7 +63,7 @@ public sealed class SimDisk(int seed) : IDisk
         _platter = new(_seen);
     }
 
-    /// <summary>The machine loses its power. The disk goes on with what survived.</summary>
+    /// <summary>Simulates a power cut. The disk keeps only the data that survived.</summary>
     public void Crash()
     {
         Boots++;
@@ -81,10 +81,10 @@ public sealed class SimDisk(int seed) : IDisk
         _seen = new(_platter);
     }
 
-    /// <summary>Damages a file behind the back of the program.</summary>
+    /// <summary>Corrupts a file without the program noticing.</summary>
     public void FlipBit(string name, long offset, int bit) => Find(name).FlipBit(offset, bit);
 
-    /// <summary>Some bit of some file turns over; nothing when there are no files.</summary>
+    /// <summary>Flips a random bit in a random file. Does nothing if there are no files.</summary>
     public void FlipSomeBit(Func<int, int> below)
     {
         if (_seen.Count > 0)

@@ -2,16 +2,16 @@ using Pryv.Consensus.Log;
 
 namespace Simulation.Disk;
 
-/// <summary>What shall go wrong on a <see cref="SimDisk"/>; nothing does unless set.</summary>
+/// <summary>The faults to inject into a <see cref="SimDisk"/>. By default there are none.</summary>
 public sealed class SimDiskFaults
 {
     /// <summary>Bytes that can still be allocated.</summary>
     public long FreeBytes { get; set; } = long.MaxValue;
 
-    /// <summary>The how-manyth flush from now on fails, of files and folder; 0 for none.</summary>
+    /// <summary>The n-th flush from now fails, counting file and folder flushes. 0 disables this.</summary>
     public int FailingFlush { get; set; }
 
-    /// <summary>The how-manyth write from now on is done by half and fails; 0 for none.</summary>
+    /// <summary>The n-th write from now writes half of its bytes and fails. 0 disables this.</summary>
     public int ShortWrite { get; set; }
 
     internal void Allocate(string name, long bytes)

@@ -1,8 +1,8 @@
 namespace Simulation.Disk;
 
 /// <summary>
-/// The contents of a simulated file: what programs see and what is on the platter. A write reaches the platter when it
-/// is flushed; at a crash each 512-byte sector keeps as many of the writes to it as chance has it.
+/// A simulated file with its visible and its durable content. A write becomes durable when it is flushed. In a crash, each
+/// 512-byte sector keeps a random prefix of its unflushed writes.
 /// </summary>
 internal sealed class SimFile(long length)
 {
@@ -42,7 +42,9 @@ internal sealed class SimFile(long length)
         _durableLength = Length;
     }
 
-    /// <summary>What Linux does when a flush fails: the pages stay readable, count as clean and never reach the platter.</summary>
+    /// <summary>
+    /// Mimics Linux after a failed flush: the pages stay readable and count as clean, but never reach the disk.
+    /// </summary>
     public void ForgetPending() => _pending.Clear();
 
     public void FlipBit(long offset, int bit)

@@ -2,7 +2,7 @@ using Pryv.Consensus.Log;
 
 namespace Simulation.Disk;
 
-/// <summary>An open file of a <see cref="SimDisk"/>; a crash of the machine makes it useless.</summary>
+/// <summary>An open file of a <see cref="SimDisk"/>. It becomes invalid when the machine crashes.</summary>
 internal sealed class SimFileHandle(SimDisk disk, SimFile file, string name) : IDiskFile
 {
     private readonly int _boot = disk.Boots;

@@ -4,7 +4,7 @@ using Pryv.Consensus.Replication;
 
 namespace Simulation;
 
-/// <summary>Lets things go wrong, one after the other and one over the other, until it is told to end.</summary>
+/// <summary>Injects random faults, which may overlap, until it is stopped.</summary>
 public sealed class Chaos
 {
     private readonly Cluster _cluster;
@@ -43,7 +43,7 @@ public sealed class Chaos
         }
     }
 
-    /// <summary>No more faults; those under way may end by themselves.</summary>
+    /// <summary>Stops injecting faults. Faults in progress may still end on their own.</summary>
     public void End() => _isOver = true;
 
     private void Next()
@@ -153,7 +153,9 @@ public sealed class Chaos
         }
     }
 
-    /// <summary>A member whose disk may go: never so that a majority of disks would be gone, for that is what forced recovery is for.</summary>
+    /// <summary>
+    /// Picks a member whose disk may be lost without losing a majority of disks. That case needs forced recovery.
+    /// </summary>
     private (Machine Machine, Member Member)? Expendable()
     {
         if (_cluster.Operator.IsBusy || _cluster.Settled() is not { } settled)

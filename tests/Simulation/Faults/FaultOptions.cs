@@ -2,7 +2,9 @@ using Pryv.Consensus.Core;
 
 namespace Simulation;
 
-/// <summary>How often what goes wrong. Weights say how one fault stands to the others; shares are of the chances that there are.</summary>
+/// <summary>
+/// How often each fault occurs. Integers are weights relative to the other faults; fractions are probabilities per opportunity.
+/// </summary>
 public sealed record FaultOptions
 {
     /// <summary>Mean time between two faults, in ticks.</summary>
@@ -20,10 +22,10 @@ public sealed record FaultOptions
 
     public required int FailingFlushes { get; init; }
 
-    /// <summary>Disks whose flushes do not come back for a while.</summary>
+    /// <summary>Disks whose flushes do not return for a while.</summary>
     public int HangingDisks { get; init; }
 
-    /// <summary>Leaders that are cut off alone.</summary>
+    /// <summary>Partitions that isolate only the leader.</summary>
     public int Isolations { get; init; }
 
     public required int Transfers { get; init; }
@@ -37,19 +39,19 @@ public sealed record FaultOptions
     /// <summary>Power cuts of all machines at once.</summary>
     public required int Blackouts { get; init; }
 
-    /// <summary>Bits that turn over on a disk at rest.</summary>
+    /// <summary>Bit flips on a disk while its process is down.</summary>
     public int BitFlips { get; init; }
 
-    /// <summary>Share of events after which the host does not look at once what is to be done.</summary>
+    /// <summary>Fraction of events after which the host delays draining the replica's effects.</summary>
     public required double Batching { get; init; }
 
-    /// <summary>Share of snapshots that cannot be taken, or come out bad.</summary>
+    /// <summary>Fraction of snapshots that cannot be taken or turn out to be damaged.</summary>
     public required double SnapshotFailure { get; init; }
 
-    /// <summary>The most that a machine's ticks are longer or shorter than they should be.</summary>
+    /// <summary>Maximum relative error in the length of a machine's ticks.</summary>
     public required double Drift { get; init; }
 
-    /// <summary>Nothing goes wrong.</summary>
+    /// <summary>No faults.</summary>
     public static FaultOptions None { get; } = new()
     {
         Pace = 1, PowerCuts = 0, Kills = 0, Pauses = 0, Partitions = 0, SlowDisks = 0, FailingFlushes = 0, Transfers = 0,

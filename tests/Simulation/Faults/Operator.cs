@@ -5,19 +5,22 @@ using Pryv.Consensus.Replication;
 
 namespace Simulation;
 
-/// <summary>Changes who belongs to the cluster, one wish at a time, by asking whoever leads until the wish has come true.</summary>
+/// <summary>
+/// Changes the cluster's membership, one goal at a time, by repeating the request to the current leader until the goal is
+/// reached.
+/// </summary>
 public sealed class Operator(Cluster cluster)
 {
     private const int AskEveryTicks = 4;
 
     private SeededRandom Random => cluster.Random;
 
-    /// <summary>What is wanted now; null when nothing is.</summary>
+    /// <summary>The membership change in progress, or null if there is none.</summary>
     public string? Wish { get; private set; }
 
     public bool IsBusy => Wish is not null;
 
-    /// <summary>A spare machine becomes a learner.</summary>
+    /// <summary>Adds a spare machine as a learner.</summary>
     public void Join(Machine machine, WantedRole wanted)
     {
         machine.Format(ReadOnlyMemory<byte>.Empty);
@@ -32,7 +35,7 @@ public sealed class Operator(Cluster cluster)
         c => c.Find(member) is null,
         _ => token => new ReplicaEvent.RemovalAsked(token, member));
 
-    /// <summary>The disk is gone; the machine comes back as a new member, in one change with the end of the old one.</summary>
+    /// <summary>Wipes the disk and adds the machine as a new member, in the same change that removes the old member.</summary>
     public void Rejoin(Machine machine, Member lost)
     {
         var newcomer = Wiped(machine, lost);
@@ -44,7 +47,10 @@ public sealed class Operator(Cluster cluster)
             _ => token => new ReplicaEvent.ChangeAsked(token, [new MemberChange.Remove(lost.Id), new MemberChange.Put(newcomer)]));
     }
 
-    /// <summary>The same in three steps: join as a learner, wait until autopilot has given it a vote, or taken that of the dead one, drop that one.</summary>
+    /// <summary>
+    /// Rejoins in three steps: join as a learner, wait until autopilot has promoted the new member or demoted the dead one, then
+    /// remove the dead one.
+    /// </summary>
     public void RejoinInSteps(Machine machine, Member lost)
     {
         var newcomer = Wiped(machine, lost);
@@ -52,9 +58,20 @@ public sealed class Operator(Cluster cluster)
             $"rejoin of {lost.Id} as {newcomer.Id} in steps",
             int.MaxValue,
             c => c.Find(lost.Id) is null && c.Find(newcomer.Id) is not null,
-            c => c.Find(newcomer.Id) is null ? Put(newcomer)
-                : c.IsVoter(lost.Id) && !c.IsVoter(newcomer.Id) ? null
-                : token => new ReplicaEvent.RemovalAsked(token, lost.Id));
+            c =>
+            {
+                if (c.Find(newcomer.Id) is null)
+                {
+                    return Put(newcomer);
+                }
+
+                if (c.IsVoter(lost.Id) && !c.IsVoter(newcomer.Id))
+                {
+                    return null;
+                }
+
+                return token => new ReplicaEvent.RemovalAsked(token, lost.Id);
+            });
     }
 
     private static Member Newcomer(Machine machine, WantedRole wanted) =>

@@ -2,12 +2,15 @@ using Pryv.Consensus.Core;
 
 namespace Simulation;
 
-/// <summary>Cuts links for a while: in two halves, one machine off, one direction only, or so that one machine alone reaches both halves.</summary>
+/// <summary>
+/// Cuts links for a while: into two halves, around one machine, in one direction only, or so that a single machine bridges both
+/// halves.
+/// </summary>
 public sealed class Partitioner(Cluster cluster)
 {
     private SeededRandom Random => cluster.Random;
 
-    /// <summary>Cuts the leader off alone, and its clock goes slowly: for long it does not notice that others have elected another.</summary>
+    /// <summary>Isolates the leader and slows its clock, so that it takes long to notice that a new leader was elected.</summary>
     public void Isolate()
     {
         const long slow = 4 * SimOptions.Tick;

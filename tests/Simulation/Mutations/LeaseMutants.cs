@@ -1,6 +1,6 @@
 namespace Simulation.Mutations;
 
-/// <summary>Bugs of verdicts and leases (invariant 7), each planted in the real leader, agent or planner.</summary>
+/// <summary>Bugs in failure detection and leases (invariant 7), each planted in the real leader, agent or planner.</summary>
 public static class LeaseMutants
 {
     public static readonly IReadOnlyList<Mutant> All =

@@ -2,7 +2,9 @@ using Xunit.Abstractions;
 
 namespace Simulation.Mutations;
 
-/// <summary>Invariant 7, H2, H4: the simulator finds the bugs that would run an instance twice, or call a node dead too early.</summary>
+/// <summary>
+/// Invariant 7, H2, H4: the simulator finds bugs that would run an instance twice or declare a node dead too early.
+/// </summary>
 [Trait("Category", "Mutation")]
 public sealed class LeaseMutationTests(ITestOutputHelper output)
 {

@@ -1,6 +1,6 @@
 namespace Simulation.Mutations;
 
-/// <summary>Bugs that leave an instance without its data, or without a part of it, or with two homes (invariant 11).</summary>
+/// <summary>Bugs that lose all or part of an instance's data, or leave it with two homes (invariant 11).</summary>
 public static class MoveMutants
 {
     public static readonly IReadOnlyList<Mutant> All =

@@ -1,6 +1,6 @@
 namespace Simulation.Mutations;
 
-/// <summary>A classic bug: a place below src and what stands there instead.</summary>
+/// <summary>A planted bug: a piece of code in a file below src, and its replacement.</summary>
 public sealed record Mutant(string Name, string File, string Original, string Planted)
 {
     public static readonly IReadOnlyList<Mutant> All =

@@ -3,12 +3,14 @@ using System.Runtime.CompilerServices;
 
 namespace Simulation.Mutations;
 
-/// <summary>A copy of the library and the simulator in a folder of its own, where bugs can be planted; the sources themselves know nothing of it.</summary>
+/// <summary>
+/// A temporary copy of the product and the simulator in which bugs can be planted without touching the real sources.
+/// </summary>
 public sealed class MutatedCopy : IDisposable
 {
     private const string Tests = "tests/Simulation/bin/Release/net10.0";
 
-    // What analyzers say of a planted bug is of no interest, and they take a third of a build.
+    // Analyzers are disabled: their warnings about a planted bug are irrelevant, and they take a third of the build time.
     private const string Quickly = "-c Release -v q --nologo -p:TreatWarningsAsErrors=false -p:RunAnalyzers=false";
 
     private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(15);
@@ -17,7 +19,7 @@ public sealed class MutatedCopy : IDisposable
 
     public MutatedCopy()
     {
-        // With what was built of them, so that only what is planted has to be compiled.
+        // Build output is copied too, so that only the mutated project has to be compiled.
         foreach (var folder in (string[])["src/Pryv.Consensus", "src/pryvd"])
         {
             CopyFolder(Path.Combine(Repository, folder), Path.Combine(_root, folder));
@@ -30,11 +32,10 @@ public sealed class MutatedCopy : IDisposable
         }
     }
 
-    /// <summary>Plants one bug and runs the simulator.</summary>
-    /// <param name="mutant">The bug.</param>
-    /// <param name="test">Part of the name of the test that is to find it.</param>
-    /// <param name="seeds">How many it may take.</param>
-    /// <returns>What the simulator said; the bug is gone again.</returns>
+    /// <summary>Plants one bug, runs the simulator and removes the bug again.</summary>
+    /// <param name="test">Part of the name of the test that should find the bug.</param>
+    /// <param name="seeds">Maximum number of seeds to run.</param>
+    /// <returns>The simulator's output.</returns>
     public string Run(Mutant mutant, string test, int seeds)
     {
         var path = Path.Combine(_root, "src", mutant.File);
@@ -42,7 +43,7 @@ public sealed class MutatedCopy : IDisposable
         Assert.Equal(2, original.Split(mutant.Original).Length);
         File.WriteAllText(path, original.Replace(mutant.Original, mutant.Planted, StringComparison.Ordinal));
 
-        // Only the library with the bug is built; the simulator takes it as it is.
+        // Only the mutated library is rebuilt. The existing simulator binary loads it.
         var project = mutant.File.Split('/')[0];
         var (library, whole) = (Path.Combine(_root, Tests, project + ".dll"), Path.Combine(_root, project + ".whole"));
         File.Move(library, whole);
@@ -67,7 +68,7 @@ public sealed class MutatedCopy : IDisposable
         Assert.True(built == 0, problems);
     }
 
-    /// <summary>The file that the bug is planted in, as it is.</summary>
+    /// <summary>Returns the unmodified content of the file that the bug is planted in.</summary>
     public static string Source(Mutant mutant) => File.ReadAllText(Path.Combine(Repository, "src", mutant.File));
 
     private static string Repository => Path.GetFullPath(Path.Combine(Folder(), "..", "..", ".."));

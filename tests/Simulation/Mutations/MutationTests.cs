@@ -3,7 +3,9 @@ using Xunit.Abstractions;
 
 namespace Simulation.Mutations;
 
-/// <summary>The simulator finds every classic bug that is planted. It builds a copy for each, so it runs only with SIM_MUTATIONS=1.</summary>
+/// <summary>
+/// The simulator must find every planted bug. Each bug needs a build, so the test runs only with SIM_MUTATIONS=1.
+/// </summary>
 [Trait("Category", "Mutation")]
 public sealed partial class MutationTests(ITestOutputHelper output)
 {
@@ -12,14 +14,19 @@ public sealed partial class MutationTests(ITestOutputHelper output)
     [MutationFact]
     public void The_simulator_finds_each_planted_bug() => Find(output, Mutant.All, "Clusters_keep", Seeds);
 
-    /// <summary>A change of the sources can take a bug its place. This is seen at once, without any build.</summary>
+    /// <summary>
+    /// A change to the sources can remove the code that a bug replaces. This test detects that without a build.
+    /// </summary>
     [Fact]
     public void Each_bug_can_be_planted() =>
         Assert.All([.. Mutant.All, .. LeaseMutants.All, .. MoveMutants.All, .. ReplicaMutants.All, .. DataMutants.All], mutant => Assert.Equal(2, MutatedCopy.Source(mutant).Split(mutant.Original).Length));
 
-    /// <summary>Plants one after the other. A run takes one processor, so kinds of bugs have classes of their own: those run beside each other.</summary>
-    /// <param name="test">Part of the name of the test that is to find them.</param>
-    /// <param name="seeds">How many it may take for each.</param>
+    /// <summary>
+    /// Plants the bugs one at a time. A run uses one core, so each kind of bug has its own test class, and the classes run in
+    /// parallel.
+    /// </summary>
+    /// <param name="test">Part of the name of the test that should find the bugs.</param>
+    /// <param name="seeds">Maximum number of seeds for each bug.</param>
     internal static void Find(ITestOutputHelper output, IReadOnlyList<Mutant> mutants, string test, int seeds)
     {
         using var copy = new MutatedCopy();

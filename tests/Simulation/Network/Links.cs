@@ -1,6 +1,6 @@
 namespace Simulation;
 
-/// <summary>Which machine can reach which; every direction for itself.</summary>
+/// <summary>Tracks which machine can reach which, separately for each direction.</summary>
 public sealed class Links
 {
     private readonly HashSet<(int From, int To)> _cut = [];
@@ -13,7 +13,7 @@ public sealed class Links
 
     public void CutOneWay(int from, int to) => _cut.Add((from, to));
 
-    /// <summary>Cuts both ways between the machines of the two sets.</summary>
+    /// <summary>Cuts the links between the two sets of machines in both directions.</summary>
     public void Part(IReadOnlyCollection<int> left, IReadOnlyCollection<int> right)
     {
         foreach (var (one, other) in left.SelectMany(_ => right, (one, other) => (one, other)))

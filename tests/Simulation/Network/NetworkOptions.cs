@@ -2,14 +2,15 @@ using Pryv.Consensus.Core;
 
 namespace Simulation;
 
-/// <summary>How bad a network is.</summary>
-/// <param name="Loss">Share of messages that never arrive.</param>
-/// <param name="Duplication">Share that arrives twice.</param>
-/// <param name="Straggling">Share that takes up to <paramref name="StragglerDelay"/>, so that later ones overtake it.</param>
-/// <param name="Delay">The most that an ordinary message takes.</param>
+/// <summary>The faults of a simulated network.</summary>
+/// <param name="Loss">Fraction of messages that never arrive.</param>
+/// <param name="Duplication">Fraction of messages that arrive twice.</param>
+/// <param name="Straggling">Fraction of messages that take up to <paramref name="StragglerDelay"/>, so that later ones overtake
+/// them.</param>
+/// <param name="Delay">Maximum delay of a normal message.</param>
 public sealed record NetworkOptions(double Loss, double Duplication, double Straggling, long Delay, long StragglerDelay)
 {
-    /// <summary>Nothing is lost and nothing is late; the order may still change.</summary>
+    /// <summary>No messages are lost or very late, but they may still be reordered.</summary>
     public static readonly NetworkOptions Healthy = new(0, 0, 0, SimOptions.Tick / 4, 0);
 
     public static NetworkOptions Draw(SeededRandom random) => new(

@@ -4,8 +4,8 @@ using Pryv.Consensus.Wire;
 
 namespace Simulation;
 
-/// <summary>Carries messages as bytes, through the real codec; loses, doubles, delays and reorders them.</summary>
-/// <param name="deliver">Takes a message at a machine.</param>
+/// <summary>Carries messages as bytes through the real codec, and drops, duplicates, delays and reorders them.</summary>
+/// <param name="deliver">Delivers a message to a machine.</param>
 public sealed class SimNetwork(Heart heart, SeededRandom random, Trace trace, Action<int, Message> deliver)
 {
     private readonly Dictionary<MemberId, int> _places = [];
@@ -14,7 +14,10 @@ public sealed class SimNetwork(Heart heart, SeededRandom random, Trace trace, Ac
 
     public Links Links { get; } = new();
 
-    /// <summary>Messages to <paramref name="member"/> go to <paramref name="machine"/>, also when it is another member's by then.</summary>
+    /// <summary>
+    /// Routes messages for <paramref name="member"/> to <paramref name="machine"/>, even after another member has taken over that
+    /// machine.
+    /// </summary>
     public void Place(MemberId member, int machine) => _places[member] = machine;
 
     public void Send(int from, Message message)
@@ -24,7 +27,12 @@ public sealed class SimNetwork(Heart heart, SeededRandom random, Trace trace, Ac
             return;
         }
 
-        var copies = random.NextDouble() < Options.Loss ? 0 : random.NextDouble() < Options.Duplication ? 2 : 1;
+        var copies = 0;
+        if (random.NextDouble() >= Options.Loss)
+        {
+            copies = random.NextDouble() < Options.Duplication ? 2 : 1;
+        }
+
         if (copies == 0)
         {
             Say(from, message, "lost");
@@ -32,7 +40,7 @@ public sealed class SimNetwork(Heart heart, SeededRandom random, Trace trace, Ac
 
         if (copies > 0)
         {
-            // The sender's buffers are its own again once it has sent.
+            // The bytes are copied because the sender may reuse its buffers after sending.
             var bytes = MessageCodec.Encode(message).ToArray();
             for (var i = 0; i < copies; i++)
             {

@@ -3,7 +3,10 @@ using Pryv.Consensus.Log;
 
 namespace Simulation;
 
-/// <summary>What a member has on its platter for sure: kept beside the log, by what was flushed, so that checks need not believe the code under test.</summary>
+/// <summary>
+/// The entries that are certainly on a member's disk. They are tracked from flushes, separately from the log, so that checks need
+/// not trust the code under test.
+/// </summary>
 public sealed class DurableRecord
 {
     private readonly List<Term> _terms = [];
@@ -30,7 +33,7 @@ public sealed class DurableRecord
     {
         if (hardState is null && entries.Count == 0)
         {
-            // Nothing is written, so nothing proves that what came before was flushed.
+            // Nothing is written, so nothing on disk proves that the previous write was flushed.
             return;
         }
 
@@ -50,7 +53,10 @@ public sealed class DurableRecord
         (_base, HardState, _beforeLastFlush) = (start, hardState, start.Index);
     }
 
-    /// <summary>Whether another log has all of this; and if not, whether it lacks nothing but the last flush.</summary>
+    /// <summary>
+    /// Returns whether another log contains all of this record, and whether it contains everything except possibly the last
+    /// flush.
+    /// </summary>
     public (bool All, bool AllButTheLastFlush) HeldBy(DurableRecord other)
     {
         var held = _base.Index;
@@ -63,7 +69,7 @@ public sealed class DurableRecord
         return (held == Last && sameState, held >= LogIndex.Min(_beforeLastFlush, Last));
     }
 
-    /// <summary>What lies before the base was applied, and therefore committed.</summary>
+    /// <summary>Entries before the base count as present, because they were applied and are therefore committed.</summary>
     public bool Holds(LogPosition position) =>
         position.Index < _base.Index
         || position == _base

@@ -5,12 +5,12 @@ using Simulation.Disk;
 
 namespace Simulation;
 
-/// <summary>One machine with its disk; on it at most one process, a member of the cluster.</summary>
+/// <summary>A machine with a disk and at most one process, which is a member of the cluster.</summary>
 public sealed class Machine(int number, Cluster cluster)
 {
     private static readonly Guid ClusterId = new("5f0c3c5e-3c0e-4a55-9a53-0c1f3a8d7e11");
 
-    /// <summary>Members of a later epoch have numbers of their own.</summary>
+    /// <summary>Offset that gives the members of a later epoch distinct ids.</summary>
     private const int FirstRecovered = 8;
 
     private readonly Queue<Action> _held = new();
@@ -23,10 +23,10 @@ public sealed class Machine(int number, Cluster cluster)
 
     public string Name => $"n{number}";
 
-    /// <summary>Whose log is on the disk; none on a spare machine.</summary>
+    /// <summary>The member whose log is on the disk. None on a spare machine.</summary>
     public MemberId Member { get; private set; }
 
-    /// <summary>Who will be on the disk once it is formatted.</summary>
+    /// <summary>The member id that the next format assigns.</summary>
     public MemberId NextMember => new((ulong)((number * 16) + _disks));
 
     public SimDisk Disk { get; private set; } = new(0);
@@ -41,16 +41,16 @@ public sealed class Machine(int number, Cluster cluster)
 
     public bool IsUp => Process is not null && !_isPaused;
 
-    /// <summary>How long a flush takes at most.</summary>
+    /// <summary>Maximum duration of a flush.</summary>
     public long FlushDelay { get; set; } = SimOptions.Tick / 4;
 
     /// <summary>Whether flushes neither fail nor return, until <see cref="MendDisk"/>.</summary>
     public bool DiskHangs { get; private set; }
 
-    /// <summary>How long this machine thinks that a tick is.</summary>
+    /// <summary>The length of a tick on this machine's clock.</summary>
     public long TickLength { get; set; } = SimOptions.Tick;
 
-    /// <summary>An empty disk with the log of a member never seen before.</summary>
+    /// <summary>Replaces the disk with an empty one that has the log of a new member.</summary>
     public void Format(ReadOnlyMemory<byte> configuration)
     {
         Kill("its disk is empty");
@@ -65,7 +65,7 @@ public sealed class Machine(int number, Cluster cluster)
         cluster.Network.Place(Member, number);
     }
 
-    /// <summary>Forced recovery: the log and state of a survivor go on here, in the next epoch, as a new member and alone.</summary>
+    /// <summary>Forced recovery: continues from a survivor's log and state in the next epoch, as a new and only member.</summary>
     public void Recover(Machine survivor)
     {
         (_disks, Disk, Store, Snapshots) = (FirstRecovered, survivor.Disk, survivor.Store, survivor.Snapshots);
@@ -81,7 +81,9 @@ public sealed class Machine(int number, Cluster cluster)
         cluster.Network.Place(Member, number);
     }
 
-    /// <summary>Starts the member whose log is on the disk, if there is one; a disk that fails puts it off.</summary>
+    /// <summary>
+    /// Starts the member whose log is on the disk, if there is one. After a disk failure the start is retried later.
+    /// </summary>
     public void Start()
     {
         if (Process is not null || Member.IsNone)
@@ -100,7 +102,7 @@ public sealed class Machine(int number, Cluster cluster)
         }
     }
 
-    /// <summary>The process dies; what it has written stays, flushed or not.</summary>
+    /// <summary>Kills the process. Everything it has written stays, whether flushed or not.</summary>
     public void Kill(string why)
     {
         if (Process is null)
@@ -126,8 +128,9 @@ public sealed class Machine(int number, Cluster cluster)
     }
 
     /// <summary>
-    /// A bit turns over at rest, while nothing runs here. The log is read as what it was, or reported as damaged, or it lacks at most the
-    /// last flush, of which nothing that came after it can tell. False when it is not whole: then the disk is as good as lost.
+    /// Flips a bit on the disk while the process is down. The log must then be unchanged, be reported as damaged, or lack at most
+    /// the last flush, whose loss cannot be detected. Returns false if the log is not intact, in which case the disk counts as
+    /// lost.
     /// </summary>
     public bool IsWholeAfterABitFlipped()
     {
@@ -149,7 +152,7 @@ public sealed class Machine(int number, Cluster cluster)
         }
     }
 
-    /// <summary>SIGSTOP: time goes on, the process does not; what comes meanwhile waits for it.</summary>
+    /// <summary>Simulates SIGSTOP: time continues but the process does not, and its events are queued.</summary>
     public void Pause()
     {
         _isPaused = Process is not null;
@@ -172,7 +175,7 @@ public sealed class Machine(int number, Cluster cluster)
         cluster.Say(this, "has a disk that hangs");
     }
 
-    /// <summary>The disk goes on with what it was asked.</summary>
+    /// <summary>Lets the hanging flushes complete.</summary>
     public void MendDisk()
     {
         DiskHangs = false;
@@ -182,7 +185,7 @@ public sealed class Machine(int number, Cluster cluster)
         }
     }
 
-    /// <summary>Does something in the process once a flush is done.</summary>
+    /// <summary>Runs an action in the process after a flush completes.</summary>
     public void AfterFlush(Action action) => Later(1 + cluster.Random.Next((int)FlushDelay), () =>
     {
         if (DiskHangs)
@@ -195,7 +198,7 @@ public sealed class Machine(int number, Cluster cluster)
         }
     });
 
-    /// <summary>Does something in the process later, unless it has died by then.</summary>
+    /// <summary>Runs an action in the process later, unless the process has died by then.</summary>
     public void Later(long delay, Action action)
     {
         var life = _life;
@@ -208,7 +211,9 @@ public sealed class Machine(int number, Cluster cluster)
         });
     }
 
-    /// <summary>Does something in the process, or when it goes on; a disk that fails ends it.</summary>
+    /// <summary>
+    /// Runs an action in the process now, or when it resumes if it is paused. A disk failure kills the process.
+    /// </summary>
     public void Now(Action action)
     {
         if (_isPaused)
@@ -228,7 +233,7 @@ public sealed class Machine(int number, Cluster cluster)
         }
     }
 
-    /// <summary>A client's question to whoever runs here; refused when nobody does.</summary>
+    /// <summary>Passes a client's request to the process, or refuses it if no process is running.</summary>
     public void Ask(Action<SimProcess, Action<bool, object?>> question, Action<bool, object?> answer)
     {
         if (Process is not { } process)
@@ -259,9 +264,9 @@ public sealed class Machine(int number, Cluster cluster)
     }
 
     /// <summary>
-    /// A crash between the two halves of an install leaves the new state beside the old log. The log goes with the state
-    /// only if it holds the very entry that was applied last: its index alone says nothing, a tail that was never
-    /// committed may reach past it.
+    /// A crash between the two halves of an install leaves the new state with the old log. The log matches the state only if it
+    /// contains the last applied entry with the same term. The index alone is not enough, because an uncommitted tail may extend
+    /// past it.
     /// </summary>
     private void FinishInstall(DurableLog log)
     {

@@ -4,7 +4,7 @@ using Pryv.Consensus.Replication;
 
 namespace Simulation;
 
-/// <summary>The hands: what the log's thread, the state machine's and the one for snapshots do.</summary>
+/// <summary>Carries out effects, simulating the threads for the log, the state machine and snapshots.</summary>
 public sealed partial class SimProcess
 {
     private long SomeTime => 1 + Random.Next((int)SimOptions.Tick / 4);
@@ -52,7 +52,7 @@ public sealed partial class SimProcess
         Happen(new ReplicaEvent.Applied(apply.Entries[^1].Index));
     });
 
-    /// <summary>Beside the work of the state machine, as in production.</summary>
+    /// <summary>Runs concurrently with the state machine's work, as in production.</summary>
     private void Checkpoint() => _machine.AfterFlush(() =>
     {
         _machine.Store.Checkpoint();
@@ -92,7 +92,9 @@ public sealed partial class SimProcess
             Happen(new ReplicaEvent.ChunkStored(store.Snapshot, _machine.Snapshots.Store(store.Snapshot, store.Offset, data))));
     }
 
-    /// <summary>Begins when log and state machine have done all that was asked before, and holds both until it is over.</summary>
+    /// <summary>
+    /// Starts when the log and the state machine have finished all earlier work, and blocks both until the install is complete.
+    /// </summary>
     private void Install(ReplicaEffect.InstallSnapshot install)
     {
         var free = new List<Action>();

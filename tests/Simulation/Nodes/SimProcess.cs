@@ -4,7 +4,10 @@ using Pryv.Consensus.Replication;
 
 namespace Simulation;
 
-/// <summary>One life of a member: the real replica over the real log, and all that a host does for it, each with a delay of its own.</summary>
+/// <summary>
+/// One process lifetime of a member: the real replica on the real log, with a simulated host whose operations each take a random
+/// time.
+/// </summary>
 public sealed partial class SimProcess : IDisposable
 {
     private readonly Machine _machine;
@@ -63,7 +66,7 @@ public sealed partial class SimProcess : IDisposable
 
     public long Get(int key) => _machine.Store.Current.Get(key);
 
-    /// <summary>Some hosts look for what is to be done after every event, some after several.</summary>
+    /// <summary>The host drains the replica's effects sometimes after every event and sometimes after several.</summary>
     private void Happen(ReplicaEvent happened)
     {
         Replica.Step(happened);

@@ -1,6 +1,6 @@
 namespace Simulation;
 
-/// <summary>Does one job after the other, as a thread with a queue would; a job says itself when it is done.</summary>
+/// <summary>Runs jobs one at a time, like a thread with a queue. Each job signals its own completion.</summary>
 internal sealed class Worker
 {
     private readonly Queue<Action<Action>> _jobs = new();

@@ -1,15 +1,15 @@
 namespace Simulation.Observers;
 
 /// <summary>
-/// What messages weigh, in bytes on the wire without TLS and HTTP/2 framing. Upper bounds of what the daemon's messages
-/// encode to; a test of the daemon holds them to that.
+/// Message sizes in bytes, without TLS and HTTP/2 framing. They are upper bounds for the daemon's real messages, which a test of
+/// the daemon enforces.
 /// </summary>
 internal static class Costs
 {
-    /// <summary>A command of a 256-byte value with its envelope, as one entry.</summary>
+    /// <summary>One entry with a command that writes a 256-byte value, including its envelope.</summary>
     public const int Entry = 420;
 
-    /// <summary>What an upstream says of itself with each frame.</summary>
+    /// <summary>The status that an upstream sends with each frame.</summary>
     public const int Standing = 80;
 
     public const int PullRequest = 60;

@@ -2,7 +2,7 @@ using Xunit.Abstractions;
 
 namespace Simulation.Observers;
 
-/// <summary>Thousands by design (G3): what observers cost the leader, how fresh they are, and how the tree heals.</summary>
+/// <summary>G3: with thousands of observers, tests the load on the leader, the observers' lag, and how the tree heals.</summary>
 public sealed class ObserverTreeTests(ITestOutputHelper output)
 {
     private const int Settle = 60_000;
@@ -18,7 +18,7 @@ public sealed class ObserverTreeTests(ITestOutputHelper output)
         Show(few, 10);
         Show(many, 1_000);
 
-        // The leader keeps up to four children, whoever they are; besides those there is nothing that grows.
+        // The leader serves at most four children. No other load on it grows with the number of observers.
         var children = 4 * (1 + (1_000 / TreeOptions.RaftHeartbeat));
         Assert.InRange(many.LeaderState.Messages, 0, few.LeaderState.Messages + (children * Minute / 1_000));
         Assert.InRange(many.LeaderState.Messages, 0, few.LeaderState.Messages * 11 / 10);
@@ -65,7 +65,7 @@ public sealed class ObserverTreeTests(ITestOutputHelper output)
         Assert.InRange(run.Observers.Count(o => o.Upstream != before[o.Node.Node]), 0, 32);
     }
 
-    /// <summary>A run that has settled, with a minute of counts.</summary>
+    /// <summary>Returns a run that has settled and then counted messages for a minute.</summary>
     private static TreeRun Steady(TreeOptions options)
     {
         var run = new TreeRun(options);

@@ -2,7 +2,7 @@ using Pryv.Consensus.Observers;
 
 namespace Simulation.Observers;
 
-/// <summary>One node of the run: what it has, from whom it pulls and whom it serves, and what went through it.</summary>
+/// <summary>One node of the run: its applied index, its upstream, its children and its traffic counters.</summary>
 internal sealed class TreeNodeState(TreeNode node)
 {
     public TreeNode Node { get; } = node;
@@ -15,7 +15,7 @@ internal sealed class TreeNodeState(TreeNode node)
 
     public long HeardAt { get; set; }
 
-    /// <summary>Counts the streams that it opened, so that what comes from a former one is known.</summary>
+    /// <summary>Counts the streams that the node has opened, so that frames from an earlier stream can be ignored.</summary>
     public int Stream { get; set; }
 
     public UpstreamChoice Choice { get; } = new();
@@ -28,7 +28,7 @@ internal sealed class TreeNodeState(TreeNode node)
 
     public int MostChildren { get; set; }
 
-    /// <summary>A message came in or went out.</summary>
+    /// <summary>Counts a sent or received message.</summary>
     public void Count(int bytes)
     {
         Messages++;

@@ -4,8 +4,8 @@ using Pryv.Consensus.Observers;
 namespace Simulation.Observers;
 
 /// <summary>
-/// Members and observers in logical time. Raft itself is reduced to what the leader sends and hears, because the simulator
-/// proper is for that; who pulls from whom and who is refused is decided by the code that ships.
+/// Simulates members and observers in logical time. Raft is reduced to the leader's messages, because the main simulator covers
+/// it. The production code decides which upstream each observer uses and which observers are refused.
 /// </summary>
 internal sealed class TreeRun
 {
@@ -39,7 +39,7 @@ internal sealed class TreeRun
 
     public long Now => _heart.Now;
 
-    /// <summary>Whether all that are up have what was committed a moment ago, by way of upstreams that are up.</summary>
+    /// <summary>Whether all running observers have the recently committed entries, through upstreams that are up.</summary>
     public bool IsCaughtUp => Observers.Where(n => n.IsUp).All(n => DepthOf(n) is not null && n.Applied >= _commit - (TreeOptions.WritesEach * 2));
 
     public void RunFor(int milliseconds)
@@ -49,7 +49,7 @@ internal sealed class TreeRun
         }
     }
 
-    /// <summary>How long it takes until the condition holds; it is looked at ten times a second.</summary>
+    /// <summary>Runs until the condition holds, checking it ten times a second, and returns the elapsed time.</summary>
     public long RunUntil(Func<bool> holds, int atMost)
     {
         var began = Now;
@@ -74,7 +74,7 @@ internal sealed class TreeRun
         node.Upstream = null;
     }
 
-    /// <summary>Steps to a member; null in a cycle, or where the way is broken.</summary>
+    /// <summary>Returns the number of hops to a member, or null if the path has a cycle or is broken.</summary>
     public int? DepthOf(TreeNodeState node)
     {
         var depth = 0;
@@ -103,7 +103,7 @@ internal sealed class TreeRun
         }
     }
 
-    /// <summary>The leader's writes go to the other members as they do in Raft: one message there and one back.</summary>
+    /// <summary>Replicates a write to the other members as Raft does, with one message and one reply each.</summary>
     private void Replicate()
     {
         _commit++;
@@ -127,7 +127,7 @@ internal sealed class TreeRun
         }
     }
 
-    /// <summary>What a node has goes to those who pull from it; when nothing is new, a sign of life.</summary>
+    /// <summary>Sends a node's new entries to its children, or a heartbeat if there are none.</summary>
     private void Feed(TreeNodeState node, bool isHeartbeat)
     {
         if (!node.IsUp)
@@ -152,7 +152,7 @@ internal sealed class TreeRun
         }
     }
 
-    /// <summary>An observer whose upstream is silent leaves it; one that has none takes the next candidate.</summary>
+    /// <summary>An observer leaves an unresponsive upstream. An observer without an upstream tries the next candidate.</summary>
     private void Look(TreeNodeState node)
     {
         if (!node.IsUp)

@@ -7,7 +7,7 @@ using Pryv.Consensus.Wire;
 
 namespace Simulation.Scenarios;
 
-/// <summary>What a line of a scenario does: a command, then members by number, then name=value options.</summary>
+/// <summary>Runs the lines of a scenario. Each has a command, then member numbers, then name=value options.</summary>
 internal sealed class ScenarioCommands(ScenarioWorld world)
 {
     private long _tokens;
@@ -51,7 +51,11 @@ internal sealed class ScenarioCommands(ScenarioWorld world)
         }
     }
 
-    /// <summary>Numbers 1 to <paramref name="count"/>; learners=, witness=, log3=1,1,2 for the terms of a log, terms= for those that the members are in, append= for bytes, checkpoint= and autopilot= for intervals.</summary>
+    /// <summary>
+    /// Adds members 1 to <paramref name="count"/>. Options: learners= and witness= for roles, log3=1,1,2 for the terms in a
+    /// member's log, terms= for the members' current terms, append= for the append size in bytes, and checkpoint= and autopilot=
+    /// for intervals.
+    /// </summary>
     private void AddNodes(int count, Dictionary<string, string> options)
     {
         var learners = Numbers(options.GetValueOrDefault("learners"));
@@ -63,8 +67,17 @@ internal sealed class ScenarioCommands(ScenarioWorld world)
             Raft = world.Options.Raft with { MaxAppendBytes = (int)Numbers(options.GetValueOrDefault("append", "65536"))[0] },
         };
         var terms = Numbers(options.GetValueOrDefault("terms"));
-        var members = Enumerable.Range(1, count).Select(n => NewMember(
-            n, learners.Contains(n) ? MemberRole.Learner : witnesses.Contains(n) ? MemberRole.Witness : MemberRole.Voter));
+        MemberRole RoleOf(int member)
+        {
+            if (learners.Contains(member))
+            {
+                return MemberRole.Learner;
+            }
+
+            return witnesses.Contains(member) ? MemberRole.Witness : MemberRole.Voter;
+        }
+
+        var members = Enumerable.Range(1, count).Select(n => NewMember(n, RoleOf(n)));
         var configuration = ConfigurationCodec.Encode(new Configuration(members, []));
         for (var number = 1; number <= count; number++)
         {
@@ -73,7 +86,7 @@ internal sealed class ScenarioCommands(ScenarioWorld world)
         }
     }
 
-    /// <summary>Until its election timer ends.</summary>
+    /// <summary>Ticks the member until its election timer expires.</summary>
     private void Campaign(int member)
     {
         while (world[member].Replica!.Core.Role == RaftRole.Follower)
@@ -108,7 +121,7 @@ internal sealed class ScenarioCommands(ScenarioWorld world)
         }
     }
 
-    /// <summary>change 1 voters=2,3 learners=4 remove=5</summary>
+    /// <summary>Example: change 1 voters=2,3 learners=4 remove=5</summary>
     private void Change(int member, Dictionary<string, string> options)
     {
         var changes = Numbers(options.GetValueOrDefault("voters")).Select(n => Put(n, MemberRole.Voter))

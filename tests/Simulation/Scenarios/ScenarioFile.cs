@@ -1,8 +1,8 @@
 namespace Simulation.Scenarios;
 
 /// <summary>
-/// A small script with golden output, as in etcd's raft: comments, and blocks of commands, a line of dashes and what they gave, parted by
-/// empty lines. SCENARIOS_REWRITE=1 writes the output anew.
+/// A small script with golden output, as in etcd's raft. Blocks are separated by empty lines; each has comments, commands, a line
+/// of dashes and the expected output. SCENARIOS_REWRITE=1 regenerates the output.
 /// </summary>
 public static class ScenarioFile
 {
@@ -11,8 +11,8 @@ public static class ScenarioFile
     public static TheoryData<string> NamesIn(string folder) =>
         [.. Directory.GetFiles(folder, "*.txt").Select(f => Path.GetFileName(f)).Order(StringComparer.Ordinal)];
 
-    /// <param name="path">The script.</param>
-    /// <param name="run">Runs the commands of one block and returns the lines that they gave.</param>
+    /// <param name="path">The script file.</param>
+    /// <param name="run">Runs the commands of one block and returns their output lines.</param>
     public static void Verify(string path, Func<IReadOnlyList<string>, IEnumerable<string>> run)
     {
         var expected = File.ReadAllText(path);

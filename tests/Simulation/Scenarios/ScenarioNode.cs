@@ -7,7 +7,7 @@ using Simulation.Disk;
 
 namespace Simulation.Scenarios;
 
-/// <summary>A member whose disk and state machine do at once what they are asked, unless the disk is held.</summary>
+/// <summary>A member whose disk and state machine complete all work immediately, unless the disk is blocked.</summary>
 internal sealed class ScenarioNode
 {
     private static readonly Guid ClusterId = new("5f0c3c5e-3c0e-4a55-9a53-0c1f3a8d7e11");
@@ -51,7 +51,7 @@ internal sealed class ScenarioNode
         Replica.Step(new ReplicaEvent.PolicyChanged(_world.Policy));
     }
 
-    /// <summary>Power is lost: what was not flushed may be gone, and all that the process knew is.</summary>
+    /// <summary>Simulates a power cut: the process state is lost, and unflushed writes may be.</summary>
     public void Crash()
     {
         _log!.Dispose();

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Simulation.Scenarios;
 
-/// <summary>What the replicas of a small cluster do, step by step.</summary>
+/// <summary>Scripted scenarios that check the replicas of a small cluster step by step.</summary>
 public sealed class ScenarioTests
 {
     public static TheoryData<string> Names => ScenarioFile.NamesIn(Folder());

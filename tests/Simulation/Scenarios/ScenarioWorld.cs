@@ -5,7 +5,7 @@ using Pryv.Consensus.Wire;
 
 namespace Simulation.Scenarios;
 
-/// <summary>The members of a scenario, the messages on their way in the order in which they were sent, and what is told of all that.</summary>
+/// <summary>The members of a scenario, the messages in flight in the order they were sent, and the scenario's output.</summary>
 internal sealed class ScenarioWorld
 {
     private const int MaxMessages = 2000;
@@ -38,7 +38,7 @@ internal sealed class ScenarioWorld
 
     public void Say(string what) => _said.Add(what);
 
-    /// <summary>What was said since the last time.</summary>
+    /// <summary>Returns and clears the output since the last call.</summary>
     public IReadOnlyList<string> TakeSaid()
     {
         var said = _said.ToList();
@@ -48,7 +48,7 @@ internal sealed class ScenarioWorld
 
     public void Post(Message message) => _mail.Add(MessageCodec.Decode(MessageCodec.Encode(message)));
 
-    /// <summary>Says when a member's part has changed.</summary>
+    /// <summary>Prints a member's role and term if they have changed.</summary>
     public void Notice(ScenarioNode node)
     {
         if (node.Replica is not { } replica)
@@ -64,7 +64,7 @@ internal sealed class ScenarioWorld
         }
     }
 
-    /// <summary>Delivers until nobody has anything to say.</summary>
+    /// <summary>Delivers messages until none are in flight.</summary>
     public void Stabilize()
     {
         for (var i = 0; _mail.Count > 0; i++)
@@ -74,7 +74,7 @@ internal sealed class ScenarioWorld
         }
     }
 
-    /// <summary>Delivers, or drops, what is on its way from one to another; 0 stands for anybody.</summary>
+    /// <summary>Delivers or drops the messages in flight from one member to another. 0 matches any member.</summary>
     public void Deliver(int from, int to, bool drop)
     {
         var count = _mail.Count;

@@ -2,7 +2,10 @@ using System.Buffers.Binary;
 
 namespace Simulation;
 
-/// <summary>Put a value in the place of a key's; the reply is the value before. <paramref name="Client"/> and <paramref name="Number"/> name the request, a retry carries the same.</summary>
+/// <summary>
+/// Sets the value of a key; the reply is the previous value. <paramref name="Client"/> and <paramref name="Number"/> identify the
+/// request and stay the same in a retry.
+/// </summary>
 public readonly record struct Command(long Client, long Number, int Key, long Value)
 {
     private const int Size = 28;

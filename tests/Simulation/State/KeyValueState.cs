@@ -3,8 +3,8 @@ using Pryv.Consensus;
 namespace Simulation;
 
 /// <summary>
-/// The state machine: registers, the last request of each client with its reply (Raft, section 8), the position applied
-/// last and the configuration in force there. The digest is kept by change, row by row.
+/// The state machine: registers, each client's last request and reply (Raft, section 8), the last applied position and the
+/// configuration at that position. The digest is updated incrementally with each row change.
 /// </summary>
 public sealed class KeyValueState
 {
@@ -21,7 +21,7 @@ public sealed class KeyValueState
 
     public long Get(int key) => _values.GetValueOrDefault(key);
 
-    /// <summary>Applies the next entry; the reply to its request, null for entries without one.</summary>
+    /// <summary>Applies the next entry. Returns the reply to its request, or null if the entry has none.</summary>
     public object? Apply(Entry entry)
     {
         SimulationException.Require(
@@ -82,7 +82,7 @@ public sealed class KeyValueState
         return stream.ToArray();
     }
 
-    /// <summary>The digest comes out anew from the rows and must be the one that was sent along.</summary>
+    /// <summary>Recomputes the digest from the rows and requires that it matches the transmitted one.</summary>
     public static KeyValueState Decode(byte[] bytes)
     {
         var reader = new BinaryReader(new MemoryStream(bytes));

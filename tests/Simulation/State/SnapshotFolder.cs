@@ -2,7 +2,7 @@ using Pryv.Consensus.Core;
 
 namespace Simulation;
 
-/// <summary>A machine's snapshot files: the one it has taken and the one it receives.</summary>
+/// <summary>A machine's snapshot files: the one it has taken and the one it is receiving.</summary>
 public sealed class SnapshotFolder
 {
     private SnapshotMeta? _taken;
@@ -10,16 +10,18 @@ public sealed class SnapshotFolder
     private SnapshotMeta? _incoming;
     private byte[] _incomingBytes = [];
 
-    /// <summary>How much of the incoming one is there without a gap.</summary>
+    /// <summary>The number of contiguous bytes received of the incoming snapshot.</summary>
     private long _received;
 
     public void Keep(SnapshotMeta meta, byte[] bytes) => (_taken, _takenBytes) = (meta, bytes);
 
-    /// <summary>A piece of the one taken; null when that is another by now.</summary>
+    /// <summary>Returns a chunk of the taken snapshot, or null if that snapshot has been replaced.</summary>
     public byte[]? Load(SnapshotMeta meta, long offset, int length) =>
         _taken?.Id == meta.Id ? _takenBytes.AsSpan((int)offset, length).ToArray() : null;
 
-    /// <summary>Keeps a piece and says how far the pieces reach; those of another snapshot go.</summary>
+    /// <summary>
+    /// Stores a chunk and returns the number of contiguous bytes received. Chunks of another snapshot are discarded.
+    /// </summary>
     public long Store(SnapshotMeta meta, long offset, ReadOnlySpan<byte> data)
     {
         if (_incoming?.Id != meta.Id || _incoming.Position != meta.Position)
@@ -40,6 +42,6 @@ public sealed class SnapshotFolder
 
     public void DropIncoming() => (_incoming, _incomingBytes, _received) = (null, [], 0);
 
-    /// <summary>Received pieces are not flushed one by one: a power cut takes some from the end.</summary>
+    /// <summary>Chunks are not flushed individually, so a power cut loses some from the end.</summary>
     public void PowerCut(SeededRandom random) => _received = random.Next((int)_received + 1);
 }

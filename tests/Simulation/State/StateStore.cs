@@ -4,8 +4,8 @@ using Pryv.Consensus.Core;
 namespace Simulation;
 
 /// <summary>
-/// Where the state machine lives, with the durability of SQLite in WAL mode without flushes: a killed process loses
-/// nothing, a power cut leaves the last checkpoint or some later prefix of what was applied since.
+/// Stores the state machine with the durability of SQLite in WAL mode without flushes. A killed process loses nothing; a power
+/// cut leaves the last checkpoint plus a prefix of the entries applied since.
 /// </summary>
 public sealed class StateStore(KeyValueState initial)
 {
@@ -26,7 +26,7 @@ public sealed class StateStore(KeyValueState initial)
         _sinceCheckpoint.Clear();
     }
 
-    /// <summary>Another state takes the place of this one, durably.</summary>
+    /// <summary>Replaces the state durably.</summary>
     public void Replace(KeyValueState state)
     {
         Current = state;

@@ -1,7 +1,7 @@
 namespace Pryvd.Agent.Artifacts;
 
-/// <summary>An artifact could not be fetched, kept or unpacked; the message says what, why and what to do.</summary>
-/// <param name="isFinal">Whether trying again with the same content cannot help.</param>
+/// <summary>An artifact could not be fetched, stored or unpacked. The message gives the cause and the remedy.</summary>
+/// <param name="isFinal">True if a retry with the same content cannot succeed.</param>
 public sealed class ArtifactException(string message, bool isFinal = false, Exception? inner = null) : Exception(message, inner)
 {
     private const int NoSpace = 28;
@@ -12,9 +12,9 @@ public sealed class ArtifactException(string message, bool isFinal = false, Exce
     /// <summary>Whether the disk has too little free space.</summary>
     public bool IsDiskFull { get; init; }
 
-    /// <summary>Explains a failed write to people.</summary>
+    /// <summary>Wraps a write failure in a message for the operator.</summary>
     public static ArtifactException Of(IOException failure, string what, string path) => IsFull(failure)
-        ? new ArtifactException($"{what}: the disk of {path} is full. Free some space there, or lower artifact_space_mb; it is tried again.", false, failure) { IsDiskFull = true }
+        ? new ArtifactException($"{what}: the disk of {path} is full. Free some space there, or lower artifact_space_mb; pryvd will retry.", false, failure) { IsDiskFull = true }
         : new ArtifactException($"{what}: {failure.Message}", false, failure);
 
     private static bool IsFull(IOException failure) => (failure.HResult & 0xffff) is NoSpace or QuotaExceeded

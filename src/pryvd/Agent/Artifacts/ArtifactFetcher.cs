@@ -10,18 +10,18 @@ namespace Pryvd.Agent.Artifacts;
 public sealed record ArtifactPeer(string Name, Func<Peer.PeerClient> Client);
 
 /// <summary>
-/// Fetches artifacts from peers (R2): it asks one after the other until one has it, and continues where the last one broke off. A node fetches two
-/// artifacts at a time, and the same content only once.
+/// Fetches artifacts from peers (R2). Peers are tried one after another, and an interrupted transfer resumes at its offset. A
+/// node fetches at most two artifacts at a time, and the same content only once.
 /// </summary>
-/// <param name="peers">The peers to ask for a content, the likeliest first; looked up again for each try.</param>
+/// <param name="peers">Returns the peers to try for a hash, most likely first. Called again for each attempt.</param>
 public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyList<ArtifactPeer>> peers) : IDisposable
 {
-    /// <summary>How many peers are asked in one try.</summary>
+    /// <summary>Maximum number of peers tried in one attempt.</summary>
     public const int MostPeers = 64;
 
     private const int AtOnce = 2;
 
-    /// <summary>A peer that sends nothing for this long is given up.</summary>
+    /// <summary>A transfer is abandoned if the peer sends nothing for this long.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     private readonly SemaphoreSlim _slots = new(AtOnce);
@@ -29,12 +29,11 @@ public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyL
 
     public ArtifactStore Store => store;
 
-    /// <summary>Returns when the content is here. It is fetched only if it is missing.</summary>
-    /// <param name="artifact">What to fetch.</param>
-    /// <param name="begun">Called when it has to be fetched.</param>
-    /// <param name="cancel">Keeps what has arrived for the next try.</param>
-    /// <returns>Path of the content.</returns>
-    /// <exception cref="ArtifactException">No peer has it or sent it, or there is no space.</exception>
+    /// <summary>Fetches the artifact unless it is already stored on this node.</summary>
+    /// <param name="begun">Called if the artifact has to be fetched.</param>
+    /// <param name="cancel">On cancellation, the bytes received so far are kept for the next attempt.</param>
+    /// <returns>The path of the stored artifact.</returns>
+    /// <exception cref="ArtifactException">No peer delivered the artifact, or there is no space.</exception>
     public async Task<string> FetchAsync(ArtifactRef artifact, Action begun, CancellationToken cancel)
     {
         if (store.Find(artifact.Sha256) is { } here)
@@ -91,7 +90,7 @@ public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyL
 
         throw new ArtifactException(
             $"The artifact {artifact.Name} ({artifact.Sha256[..12]}) could not be fetched: {(failures.Count > 0 ? string.Join("; ", failures.Take(3)) : $"none of {asked.Count} peers has it")}. "
-            + "If no node has it any more, apply the component again from where its file is.");
+            + "If no node has it any more, apply the component again from the machine that has its file.");
     }
 
     private static async Task<bool> TryAsync(ArtifactPeer peer, ArtifactRef artifact, ArtifactIntake intake, List<string> failures, CancellationToken cancel)
@@ -101,7 +100,7 @@ public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyL
             await ReceiveAsync(peer, artifact, intake, cancel).ConfigureAwait(false);
             if (!intake.IsComplete)
             {
-                failures.Add($"{peer.Name} broke off after {intake.Offset} of {artifact.Size} bytes");
+                failures.Add($"{peer.Name} stopped sending after {intake.Offset} of {artifact.Size} bytes");
                 return false;
             }
 

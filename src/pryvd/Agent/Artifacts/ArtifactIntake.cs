@@ -3,7 +3,10 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Agent.Artifacts;
 
-/// <summary>Content on its way into the store. It grows in a .part file, which is checked as a whole, flushed and renamed. Disposing keeps the part for later.</summary>
+/// <summary>
+/// Writes an artifact into the store. Data goes to a .part file, which is verified, flushed and renamed when complete. Disposing
+/// keeps the .part file so that the transfer can resume.
+/// </summary>
 public sealed class ArtifactIntake : IDisposable
 {
     private readonly string _part;
@@ -24,7 +27,7 @@ public sealed class ArtifactIntake : IDisposable
             {
                 Mode = FileMode.OpenOrCreate, Access = FileAccess.ReadWrite, Share = FileShare.None, UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
 
-                // Data that a full disk refused must not be written again when the file is closed.
+                // Unbuffered, so that closing the file does not retry a write that failed on a full disk.
                 BufferSize = 0,
             });
             if (_file.Length > size)
@@ -38,7 +41,7 @@ public sealed class ArtifactIntake : IDisposable
         {
             _file?.Dispose();
             end();
-            throw ArtifactException.Of(failure, "An artifact could not be taken in", part);
+            throw ArtifactException.Of(failure, "An artifact could not be received", part);
         }
 
         try
@@ -52,12 +55,12 @@ public sealed class ArtifactIntake : IDisposable
         }
     }
 
-    /// <summary>How many bytes have arrived.</summary>
+    /// <summary>Number of bytes received so far.</summary>
     public long Offset => _file.Position;
 
     public bool IsComplete => Offset == _size;
 
-    /// <exception cref="ArtifactException">More arrived than was announced, or the disk refused.</exception>
+    /// <exception cref="ArtifactException">The data exceeds the announced size, or the write failed.</exception>
     public void Write(ReadOnlySpan<byte> data)
     {
         if (Offset + data.Length > _size)
@@ -77,15 +80,15 @@ public sealed class ArtifactIntake : IDisposable
         }
     }
 
-    /// <summary>Drops what has arrived, because it is of no use.</summary>
+    /// <summary>Discards the bytes received so far.</summary>
     public void Restart()
     {
         _file.SetLength(0);
         _file.Seek(0, SeekOrigin.Begin);
     }
 
-    /// <summary>Checks the whole and adds it to the store.</summary>
-    /// <exception cref="ArtifactException">The content does not match its hash, and nothing of it is kept.</exception>
+    /// <summary>Verifies the hash and adds the artifact to the store.</summary>
+    /// <exception cref="ArtifactException">The content does not match its hash and was discarded.</exception>
     public async Task FinishAsync(CancellationToken cancel)
     {
         try
@@ -96,7 +99,7 @@ public sealed class ArtifactIntake : IDisposable
             {
                 Restart();
                 throw new ArtifactException(
-                    $"The checksum of the artifact is wrong: SHA-256 {_sha256} was announced, but the {_size} bytes that arrived have {hash}. Nothing was kept; give the file again.");
+                    $"The checksum of the artifact is wrong: expected SHA-256 {_sha256}, but the {_size} bytes received have {hash}. Nothing was kept; upload the file again.");
             }
 
             _file.Flush();

@@ -4,14 +4,16 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Agent.Artifacts;
 
-/// <summary>Members keep a copy of every artifact that a component names. Otherwise an artifact that was given to one node would be lost with it.</summary>
+/// <summary>
+/// Keeps a copy of every artifact that a component references on each member. Otherwise an artifact would be lost together with
+/// the node that it was uploaded to.
+/// </summary>
 internal static class ArtifactMirror
 {
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PaceAfterFailure = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan CleanupInterval = TimeSpan.FromSeconds(30);
 
-    /// <summary>Runs until it is cancelled.</summary>
     public static async Task RunAsync(ClusterSession session, ArtifactStore store, ArtifactFetcher fetcher, CancellationToken cancel)
     {
         var cleanup = Deadline.In(CleanupInterval);
@@ -40,7 +42,7 @@ internal static class ArtifactMirror
         }
     }
 
-    /// <summary>Whether all of them are here now.</summary>
+    /// <summary>Fetches the missing artifacts. Returns true if all artifacts are now stored on this node.</summary>
     private static async Task<bool> CopyAsync(ClusterSession session, ArtifactStore store, ArtifactFetcher fetcher, CancellationToken cancel)
     {
         var wanted = session.Store.Read().State.Running.Components.Values.SelectMany(c => c.Spec.Artifacts);
@@ -54,7 +56,7 @@ internal static class ArtifactMirror
             catch (ArtifactException failure)
             {
                 failures++;
-                session.Parts.Logger.LogInformation("No copy of {Artifact} is kept here yet: {Reason}", artifact.Name, failure.Message);
+                session.Parts.Logger.LogInformation("{Artifact} could not be copied to this node yet: {Reason}", artifact.Name, failure.Message);
             }
         }
 

@@ -5,7 +5,10 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Artifacts;
 
-/// <summary>Sends stored artifacts to peers, from an offset on. The number of transfers is limited, to leave room for the rest of the daemon.</summary>
+/// <summary>
+/// Streams stored artifacts to peers, starting at a requested offset. Concurrent transfers are limited so that they do not starve
+/// the rest of the daemon.
+/// </summary>
 internal sealed class ArtifactSending(ArtifactStore store)
 {
     private const int PieceBytes = 256 << 10;
@@ -18,7 +21,7 @@ internal sealed class ArtifactSending(ArtifactStore store)
     {
         if (!ArtifactStore.IsHash(request.Sha256) || request.Offset < 0)
         {
-            throw Errors.Invalid("An artifact is asked for by the 64 lower-case hexadecimal digits of its SHA-256, from an offset of at least 0.");
+            throw Errors.Invalid("An artifact request needs a SHA-256 of 64 lower-case hexadecimal digits and an offset of at least 0.");
         }
 
         var path = store.Find(request.Sha256) ?? throw Errors.NotFound($"The artifact {request.Sha256[..12]} is not stored here.");
@@ -26,7 +29,7 @@ internal sealed class ArtifactSending(ArtifactStore store)
         {
             if (Interlocked.Increment(ref _count) > AtOnce)
             {
-                throw new RpcException(new Status(StatusCode.ResourceExhausted, $"{AtOnce} artifacts are being sent from here already; ask another node, or later."));
+                throw new RpcException(new Status(StatusCode.ResourceExhausted, $"This node is already sending {AtOnce} artifacts; try another node, or retry later."));
             }
 
             await using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete, 1, FileOptions.Asynchronous);

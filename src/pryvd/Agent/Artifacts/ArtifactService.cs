@@ -6,7 +6,7 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Artifacts;
 
-/// <summary>Takes artifacts from clients; each is given once, to any node (R2).</summary>
+/// <summary>Receives artifacts from clients. Each artifact is uploaded once, to any node (R2).</summary>
 internal sealed class ArtifactService(ArtifactStore store, ImageExport images) : Pryv.V1.Artifacts.ArtifactsBase
 {
     public override Task<FindArtifactReply> FindArtifact(FindArtifactRequest request, ServerCallContext context)
@@ -67,7 +67,7 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
         catch (Exception failure) when (failure is ArtifactException or GuardException or IOException)
         {
             throw new RpcException(new Status(
-                StatusCode.ResourceExhausted, $"The image {Model.Clip.To(request.Name, 128)} could not be taken from this node's container engine: {failure.Message}"));
+                StatusCode.ResourceExhausted, $"The image {Model.Clip.To(request.Name, 128)} could not be exported from this node's container engine: {failure.Message}"));
         }
     }
 

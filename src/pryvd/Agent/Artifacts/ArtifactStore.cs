@@ -8,19 +8,20 @@ using System.Security.Cryptography;
 namespace Pryvd.Agent.Artifacts;
 
 /// <summary>
-/// Artifacts of this node by their content, in one flat folder. A file whose name is a hash is complete: it was checked, flushed and then renamed.
-/// Content on its way has the ending <c>.part</c>, so that it continues where it broke off.
+/// This node's content-addressed artifact store, in one flat folder. A file named by a hash is complete: it was verified, flushed
+/// and then renamed. Incomplete files have the suffix <c>.part</c>, so that transfers can resume.
 /// </summary>
-/// <param name="folder">Created when it is missing.</param>
-/// <param name="limitBytes">Bound for all artifacts together. Unneeded ones make room, the longest unused first.</param>
-/// <param name="isNeeded">Whether a component or an assignment of the cluster names this content.</param>
-/// <param name="isFormer">Whether a former version of a component names it, which may come back. Such content goes last.</param>
+/// <param name="folder">Created if it is missing.</param>
+/// <param name="limitBytes">Limit for the total size. Unneeded artifacts are evicted, least recently used first.</param>
+/// <param name="isNeeded">Whether a component or an assignment references the hash.</param>
+/// <param name="isFormer">Whether a previous version of a component references the hash. Such artifacts are evicted last, because
+/// a rollback may need them.</param>
 public sealed class ArtifactStore(string folder, long limitBytes, Func<string, bool> isNeeded, Func<string, bool>? isFormer = null)
 {
     private const string Part = ".part";
     private const int HashDigits = 64;
 
-    /// <summary>A component will name a new artifact soon, so it is kept for this long.</summary>
+    /// <summary>New artifacts are not evicted for this long, because a component is about to reference them.</summary>
     private static readonly TimeSpan Young = TimeSpan.FromHours(1);
 
     /// <summary>An artifact that no version of any component names is deleted this long after its last use.</summary>
@@ -33,7 +34,7 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
     private readonly HashSet<string> _busy = new(StringComparer.Ordinal);
     private long _reserved;
 
-    /// <summary>The store of a node, which keeps what its cluster names.</summary>
+    /// <summary>Creates the store of a node. It retains the artifacts that the node's cluster references.</summary>
     public static ArtifactStore Of(NodeHost host) => new(
         new AgentPaths(host.Folder.Path).Artifacts, (long)host.Options.ArtifactSpaceMb << 20, sha256 => host.Session is { } session && AgentParts.IsNeeded(session, sha256),
         sha256 => host.Session is { } session && AgentParts.IsFormer(session, sha256));
@@ -47,25 +48,24 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
         return disk.AvailableFreeSpace < size + Math.Max(MinFreeBytes, disk.TotalSize / 10);
     }
 
-    /// <summary>Path of the content, or null when it is not here.</summary>
+    /// <summary>Returns the path of the artifact, or null if it is not stored.</summary>
     public string? Find(string sha256)
     {
         var path = PathOf(sha256);
         return File.Exists(path) ? path : null;
     }
 
-    /// <summary>Notes that the content was used now.</summary>
+    /// <summary>Updates the artifact's access time, which determines the eviction order.</summary>
     public void Touch(string sha256) => File.SetLastAccessTimeUtc(PathOf(sha256), DateTime.UtcNow);
 
-    /// <summary>Begins to take content in, or goes on with it.</summary>
-    /// <param name="sha256">As <see cref="IsHash"/>.</param>
-    /// <param name="size">Bytes of the whole.</param>
-    /// <exception cref="ArtifactException">There is no space, or the content is arriving already.</exception>
+    /// <summary>Starts or resumes writing an artifact.</summary>
+    /// <param name="size">Total size in bytes.</param>
+    /// <exception cref="ArtifactException">There is no space, or the artifact is already being written.</exception>
     public ArtifactIntake Begin(string sha256, long size)
     {
         if (!IsHash(sha256) || size < 0)
         {
-            throw new ArtifactException("An artifact is named by the 64 lower-case hexadecimal digits of its SHA-256 and has a size.", isFinal: true);
+            throw new ArtifactException("An artifact needs a SHA-256 of 64 lower-case hexadecimal digits and a size.", isFinal: true);
         }
 
         lock (_gate)
@@ -73,7 +73,7 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
             DurableFile.CreateFolder(folder);
             if (!_busy.Add(sha256))
             {
-                throw new ArtifactException($"The artifact {sha256[..12]} is being taken in already; wait until that is done.");
+                throw new ArtifactException($"The artifact {sha256[..12]} is already being received; wait until that transfer is done.");
             }
 
             try
@@ -90,8 +90,8 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
         }
     }
 
-    /// <summary>Takes in content whose hash and size show at its end only.</summary>
-    /// <param name="write">Writes the content. If it fails, nothing is kept.</param>
+    /// <summary>Stores content whose hash and size are not known in advance.</summary>
+    /// <param name="write">Writes the content to the given path. If it fails, nothing is stored.</param>
     /// <exception cref="ArtifactException">There is no space.</exception>
     public async Task<(string Sha256, long Size)> TakeAsync(Func<string, Task> write)
     {
@@ -155,7 +155,7 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
         await write();
     }
 
-    /// <summary>Checks stored content. Damaged content is removed, and the result is false.</summary>
+    /// <summary>Verifies the hash of a stored artifact. Deletes the artifact and returns false if it is corrupt.</summary>
     public async Task<bool> VerifyAsync(string sha256, CancellationToken cancel)
     {
         var path = PathOf(sha256);
@@ -234,7 +234,7 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
         if (used + size > limitBytes)
         {
             throw new ArtifactException(
-                $"No room for an artifact of {size} bytes: {used} of {limitBytes} bytes in {folder} are needed by components or were given within the hour. "
+                $"No space for an artifact of {size} bytes: {used} of {limitBytes} bytes in {folder} are needed by components or were uploaded in the last hour. "
                 + "Delete components that are not used any more, or raise artifact_space_mb of this node.");
         }
     }

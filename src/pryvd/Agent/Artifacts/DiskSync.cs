@@ -4,10 +4,10 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Agent.Artifacts;
 
-/// <summary>Makes a whole tree durable with one call, because flushing each file would take long.</summary>
+/// <summary>Makes a directory tree durable with one syncfs call, because flushing each file would be slow.</summary>
 internal static class DiskSync
 {
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <exception cref="IOException">The flush failed.</exception>
     public static void Flush(string folder)
     {
         using var handle = Libc.Open(folder, Libc.CloseOnExec);

@@ -5,11 +5,14 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Artifacts;
 
-/// <summary>Artifacts of versions that a component had. Unlike one that is applied from a file, such an artifact may be gone from the cluster.</summary>
+/// <summary>
+/// Fetches the artifacts of a previous component version. Unlike an artifact that is being applied from a file, these may no
+/// longer exist in the cluster.
+/// </summary>
 internal sealed class FormerArtifacts(NodeHost host, ArtifactStore store)
 {
-    /// <summary>Returns when this node has the artifact, so that the others can fetch it from here.</summary>
-    /// <exception cref="Grpc.Core.RpcException">No node gave it.</exception>
+    /// <summary>Ensures that this node has the version's artifacts, so that other nodes can fetch them from here.</summary>
+    /// <exception cref="Grpc.Core.RpcException">No node delivered an artifact.</exception>
     public async Task RequireAsync(ComponentSpec spec, long version, CancellationToken cancel)
     {
         var session = host.RequireSession();
@@ -23,7 +26,7 @@ internal sealed class FormerArtifacts(NodeHost host, ArtifactStore store)
             catch (ArtifactException failure)
             {
                 throw Errors.Conflict(
-                    $"Version {version} of {spec.Name} cannot come back, because its artifact {artifact.Name} is gone: {failure.Message} Nothing was changed; apply its file again, which brings the artifact.");
+                    $"Version {version} of {spec.Name} cannot be restored, because its artifact {artifact.Name} is gone: {failure.Message} Nothing was changed; apply its file again, which uploads the artifact.");
             }
         }
     }

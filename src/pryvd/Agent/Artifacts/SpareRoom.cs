@@ -3,30 +3,30 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Artifacts;
 
 /// <summary>
-/// Space that artifacts must leave on their disk. Instances write there, and the node's log and state are on it too. So an artifact that would take the
-/// last space is refused, and only that fails.
+/// Rejects an artifact that would use up the last free space of its disk. Instances and the node's log and state share that disk,
+/// so only the artifact should fail.
 /// </summary>
-/// <param name="folder">The folder that is written to. Its disk is looked up each time.</param>
+/// <param name="folder">The target folder. Its disk is looked up for each check.</param>
 internal sealed class SpareRoom(string folder)
 {
     private const int LookEach = 4 << 20;
 
     private long _unseen;
 
-    /// <exception cref="ArtifactException">Writing this many bytes would leave too little.</exception>
+    /// <exception cref="ArtifactException">Writing this many bytes would leave too little free space.</exception>
     public void Require(long bytes)
     {
         var free = new DriveInfo(folder).AvailableFreeSpace;
         if (free < bytes + RoomWatch.Kept)
         {
             throw new ArtifactException(
-                $"No room for {Mebibytes(bytes)} MiB on the disk of {folder}: {Mebibytes(free)} MiB are free, and the last {Mebibytes(RoomWatch.Kept)} MiB are left to the log and the state of this node. "
-                + "Free some space there, or lower artifact_space_mb; it is tried again.") { IsDiskFull = true };
+                $"No space for {Mebibytes(bytes)} MiB on the disk of {folder}: {Mebibytes(free)} MiB are free, and the last {Mebibytes(RoomWatch.Kept)} MiB are reserved for the log and the state of this node. "
+                + "Free some space there, or lower artifact_space_mb; pryvd will retry.") { IsDiskFull = true };
         }
     }
 
-    /// <summary>Announces bytes that are about to be written. The disk is looked at now and then.</summary>
-    /// <exception cref="ArtifactException">Too little is left.</exception>
+    /// <summary>Counts bytes that are about to be written, and checks the free space every 4 MiB.</summary>
+    /// <exception cref="ArtifactException">Too little free space remains.</exception>
     public void Take(int bytes)
     {
         _unseen += bytes;

@@ -1,8 +1,8 @@
 namespace Pryvd.Agent.Artifacts;
 
 /// <summary>
-/// The folder into which an archive is unpacked. Names are checked before anything is written, and links are made last, so that nothing is ever
-/// written through one. Only files, folders and links that stay inside are allowed.
+/// The folder into which an archive is unpacked. Names are validated before anything is written, and symbolic links are created
+/// last, so that nothing is written through a link. Only files, folders and links that stay inside the folder are allowed.
 /// </summary>
 internal sealed class UnpackTarget(string folder, UnpackLimits limits, long packedBytes)
 {
@@ -47,14 +47,14 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
         Copy(content, path, mode, name);
     }
 
-    /// <summary>A hard link to an earlier file becomes a copy.</summary>
+    /// <summary>Unpacks a hard link as a copy of the earlier file that it points to.</summary>
     public void HardLink(string name, string target, UnixFileMode mode)
     {
         Count(name);
         var source = Relative(target);
         if (_made.GetValueOrDefault(source, Kind.Folder) != Kind.File || source == Relative(name))
         {
-            throw Refused(name, $"it is a hard link to '{Shown(target)}', which is no earlier file of the archive");
+            throw Refused(name, $"it is a hard link to '{Shown(target)}', which is not an earlier file in the archive");
         }
 
         var path = New(name, Kind.File);
@@ -70,7 +70,7 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
         _links.Add((path, target));
     }
 
-    /// <summary>Makes the links, once all entries have arrived.</summary>
+    /// <summary>Creates the symbolic links. Call after the last entry.</summary>
     public void Finish()
     {
         foreach (var (path, target) in _links)
@@ -80,7 +80,7 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
     }
 
     public static ArtifactException Refused(string name, string why) =>
-        new($"The archive is refused at its entry '{Shown(name)}': {why}. Make it again without that.", isFinal: true);
+        new($"The archive was rejected at entry '{Shown(name)}': {why}. Fix the archive and try again.", isFinal: true);
 
     private void Count(string name)
     {
@@ -90,12 +90,14 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
         }
     }
 
-    /// <summary>The path below the folder, empty for the folder itself.</summary>
+    /// <summary>
+    /// Validates an entry name and returns its path relative to the folder. The path is empty for the folder itself.
+    /// </summary>
     private static string Relative(string name)
     {
         if (name.StartsWith('/') || name.Contains('\\', StringComparison.Ordinal) || name.Any(char.IsControl))
         {
-            throw Refused(name, "its name is absolute, or holds a backslash or a control character");
+            throw Refused(name, "its name is absolute, or contains a backslash or a control character");
         }
 
         var parts = name.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(p => p != ".").ToList();
@@ -120,7 +122,7 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
 
         if (isThere)
         {
-            // Tar adds a file to an archive that has it already, and the last one counts.
+            // A tar archive can contain the same file more than once. The last entry wins.
             System.IO.File.Delete(Path.Combine(folder, path));
         }
 
@@ -140,7 +142,7 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
             var part = end < 0 ? path : path[..end];
             if (!_made.TryAdd(part, Kind.Folder) && _made[part] != Kind.Folder)
             {
-                throw Refused(name, $"'{Shown(part)}' is an earlier entry and no folder");
+                throw Refused(name, $"'{Shown(part)}' is an earlier entry that is not a folder");
             }
 
             Directory.CreateDirectory(Path.Combine(folder, part), FolderMode);
@@ -152,8 +154,8 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
     }
 
     /// <summary>
-    /// A link may climb only at its beginning, and only from a folder that is no link. Afterwards it goes down, through links for which the same
-    /// holds. So it always ends inside.
+    /// A link target may contain ".." only at its start, and the link's own folder is never a link. The rest of the target
+    /// descends, through links that obey the same rule, so it always resolves inside the folder.
     /// </summary>
     private static void RequireInside(string name, string path, string target)
     {
@@ -161,7 +163,7 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
         var climbs = parts.TakeWhile(p => p == "..").Count();
         if (target.Length is 0 or > MaxPath || target.StartsWith('/') || target.Any(char.IsControl) || climbs > path.Count(c => c == '/') || parts.Skip(climbs).Contains(".."))
         {
-            throw Refused(name, $"it is a link to '{Shown(target)}', which leads out of the folder or climbs in its middle");
+            throw Refused(name, $"it is a link to '{Shown(target)}', which leads out of the folder or has '..' in the middle");
         }
     }
 
@@ -178,7 +180,7 @@ internal sealed class UnpackTarget(string folder, UnpackLimits limits, long pack
             _bytes += read;
             if (_bytes > _maxBytes)
             {
-                throw Refused(name, $"more than {_maxBytes} bytes come out of {packedBytes} packed ones");
+                throw Refused(name, $"it unpacks to more than {_maxBytes} bytes from {packedBytes} packed bytes");
             }
 
             _room.Take(read);

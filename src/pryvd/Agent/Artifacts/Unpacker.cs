@@ -17,11 +17,10 @@ internal static class Unpacker
     private const UnixFileMode Plain = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
     private const UnixFileMode Program = Plain | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
-    /// <param name="artifact">Path of the content.</param>
-    /// <param name="reference">What it is.</param>
+    /// <summary>Unpacks the artifact according to its format.</summary>
+    /// <param name="artifact">Path of the stored artifact.</param>
     /// <param name="folder">An existing, empty folder.</param>
-    /// <param name="limits">Bounds for what comes out.</param>
-    /// <exception cref="ArtifactException">The archive is refused or damaged, or the disk is full.</exception>
+    /// <exception cref="ArtifactException">The archive is rejected or damaged, or the disk is full.</exception>
     public static void Unpack(string artifact, ArtifactRef reference, string folder, UnpackLimits limits)
     {
         try
@@ -39,7 +38,7 @@ internal static class Unpacker
         }
         catch (Exception damage) when (damage is InvalidDataException or EndOfStreamException or FormatException or NotSupportedException or ArgumentException)
         {
-            throw new ArtifactException($"The archive {Clip.To(reference.Name, Names.MaxName)} is damaged or no {Word(reference.Format)}: {damage.Message}", isFinal: true, damage);
+            throw new ArtifactException($"The archive {Clip.To(reference.Name, Names.MaxName)} is damaged or not a valid {Word(reference.Format)}: {damage.Message}", isFinal: true, damage);
         }
         catch (IOException failure)
         {
@@ -51,7 +50,7 @@ internal static class Unpacker
     {
         if (name.Contains('/', StringComparison.Ordinal))
         {
-            throw UnpackTarget.Refused(name, "the name of a plain file holds a slash");
+            throw UnpackTarget.Refused(name, "the name of a plain file contains a slash");
         }
 
         target.File(name, content, Program);

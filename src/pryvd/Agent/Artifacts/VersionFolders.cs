@@ -5,8 +5,9 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Artifacts;
 
 /// <summary>
-/// The folders of unpacked versions. The marker beside a folder is written last, and a version without one is made again. What nothing needs any more stays for a
-/// while, because it may come back, and is deleted beside all other work: that can take minutes.
+/// Manages the folders of unpacked versions. The marker file next to a folder is written last, and a version without one is
+/// unpacked again. Unneeded versions are kept for a while in case of a rollback. They are deleted in the background, because that
+/// can take minutes.
 /// </summary>
 internal sealed class VersionFolders(AgentPaths paths)
 {
@@ -14,7 +15,7 @@ internal sealed class VersionFolders(AgentPaths paths)
 
     private const string Ready = ".ready";
 
-    /// <summary>Of what is being deleted.</summary>
+    /// <summary>Name prefix of folders that are being deleted.</summary>
     private const string Gone = "gone-";
 
     private readonly Lock _gate = new();
@@ -22,10 +23,10 @@ internal sealed class VersionFolders(AgentPaths paths)
     private readonly Dictionary<string, long> _unneededSince = new(StringComparer.Ordinal);
     private AgentEffect.KeepVersions? _needed;
 
-    /// <summary>How long a version stays that may be needed again.</summary>
+    /// <summary>How long to keep an unused version that may be needed again.</summary>
     public TimeSpan ShortStay { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>From now on. Nothing is deleted before the first call.</summary>
+    /// <summary>Sets the versions to keep. Nothing is deleted before the first call.</summary>
     public void Need(AgentEffect.KeepVersions needed)
     {
         lock (_gate)
@@ -34,8 +35,8 @@ internal sealed class VersionFolders(AgentPaths paths)
         }
     }
 
-    /// <summary>The folder is left alone until <see cref="End"/>.</summary>
-    /// <returns>Whether the version is there. One that comes back under another number is taken as it is.</returns>
+    /// <summary>Protects the version's folder from deletion until <see cref="End"/> is called.</summary>
+    /// <returns>True if the version is ready. A folder with the same content under another version number is reused.</returns>
     public bool Begin(VersionKey key)
     {
         lock (_gate)
@@ -53,7 +54,7 @@ internal sealed class VersionFolders(AgentPaths paths)
                 return false;
             }
 
-            // Prepare steps may have written the path of the folder into its files, so it stays where it is.
+            // Link instead of rename, because prepare steps may have written the folder's path into its files.
             Directory.CreateSymbolicLink(folder, new DirectoryInfo(former).LinkTarget ?? Path.GetFileName(former));
             Finish(key);
             return true;
@@ -70,10 +71,10 @@ internal sealed class VersionFolders(AgentPaths paths)
         }
     }
 
-    /// <summary>Deletes what is not needed and will not be.</summary>
-    /// <param name="stayOf">Given a component and the content of one of its versions.</param>
-    /// <param name="forget">Given each folder that goes, while it is still there.</param>
-    /// <exception cref="IOException">Something could not be deleted.</exception>
+    /// <summary>Deletes versions that are not needed and whose retention has expired.</summary>
+    /// <param name="stayOf">Returns the retention for a component and the content hash of a version.</param>
+    /// <param name="forget">Called for each folder just before it is deleted.</param>
+    /// <exception cref="IOException">A folder could not be deleted.</exception>
     public void Tidy(Func<string, string, VersionStay> stayOf, Action<string> forget)
     {
         foreach (var folder in Folders(paths.Versions).SelectMany(Folders))
@@ -90,8 +91,8 @@ internal sealed class VersionFolders(AgentPaths paths)
         }
     }
 
-    /// <summary>Under another name it is in nobody's way while it is deleted.</summary>
-    /// <returns>That name; null when the folder stays.</returns>
+    /// <summary>Renames an expired folder, so that its slow deletion does not block the original name.</summary>
+    /// <returns>The new path, or null if the folder is kept.</returns>
     private string? PutAside(string folder, Func<string, string, VersionStay> stayOf)
     {
         var (component, name) = (Path.GetFileName(Path.GetDirectoryName(folder)!), Path.GetFileName(folder));
@@ -123,7 +124,10 @@ internal sealed class VersionFolders(AgentPaths paths)
         }
     }
 
-    /// <summary>Running versions are known by their numbers alone. A folder to which another version leads goes after that.</summary>
+    /// <summary>
+    /// Running versions are matched by version number only. A folder that another version links to is in use until that link is
+    /// deleted.
+    /// </summary>
     private bool IsInUse(string folder)
     {
         var (component, whole) = (Path.GetDirectoryName(folder)!, folder.EndsWith(Unfinished, StringComparison.Ordinal) ? folder[..^Unfinished.Length] : folder);

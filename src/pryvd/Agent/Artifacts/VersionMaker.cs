@@ -9,9 +9,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Artifacts;
 
-/// <summary>Makes a version ready on this node: fetches, unpacks and prepares it, each once.</summary>
-/// <param name="driver">Runs prepare steps; null when this daemon runs them itself.</param>
-/// <param name="images">Takes the images of containers.</param>
+/// <summary>Installs a version on this node: fetches, unpacks and prepares it, each step once.</summary>
+/// <param name="driver">Runs prepare steps. If null, the daemon runs them itself.</param>
+/// <param name="images">Loads container images.</param>
 internal sealed class VersionMaker(AgentSelf self, ArtifactFetcher fetcher, UnpackLimits limits, IDriver? driver = null, NodeImages? images = null)
 {
     private const int MaxPrepareOutput = 1 << 20;
@@ -23,11 +23,10 @@ internal sealed class VersionMaker(AgentSelf self, ArtifactFetcher fetcher, Unpa
     /// <summary>As for <see cref="Tidy"/>. With it, a disk that is getting full is tidied before another version is fetched.</summary>
     public Func<string, string, VersionStay>? StayOf { get; init; }
 
-    /// <param name="key">What is made.</param>
-    /// <param name="spec">How.</param>
-    /// <param name="configuration">For prepare steps.</param>
-    /// <param name="staged">Called when fetching begins, and when preparing begins.</param>
-    /// <exception cref="ArtifactException">The version could not be made ready; the message says why.</exception>
+    /// <summary>Installs the version unless it is already installed.</summary>
+    /// <param name="configuration">Used by prepare steps.</param>
+    /// <param name="staged">Called when fetching starts and when preparing starts.</param>
+    /// <exception cref="ArtifactException">The version could not be installed.</exception>
     public async Task MakeAsync(VersionKey key, ComponentSpec spec, Configuration configuration, Action<VersionStage> staged, CancellationToken cancel)
     {
         try
@@ -44,9 +43,9 @@ internal sealed class VersionMaker(AgentSelf self, ArtifactFetcher fetcher, Unpa
         }
     }
 
-    /// <summary>Deletes versions that nothing needs any more.</summary>
-    /// <param name="stayOf">How long the others stay, given a component and the content of a version.</param>
-    /// <exception cref="IOException">Something could not be deleted.</exception>
+    /// <summary>Deletes versions that are no longer needed.</summary>
+    /// <param name="stayOf">Returns the retention for a component and the content hash of a version.</param>
+    /// <exception cref="IOException">A folder could not be deleted.</exception>
     public void Tidy(Func<string, string, VersionStay> stayOf)
     {
         lock (_tidying)
@@ -83,7 +82,7 @@ internal sealed class VersionMaker(AgentSelf self, ArtifactFetcher fetcher, Unpa
         }
         catch (IOException failure)
         {
-            throw ArtifactException.Of(failure, $"{key} could not be made ready", folder);
+            throw ArtifactException.Of(failure, $"{key} could not be installed", folder);
         }
     }
 
@@ -101,7 +100,7 @@ internal sealed class VersionMaker(AgentSelf self, ArtifactFetcher fetcher, Unpa
         }
         catch (Exception failure) when (failure is ArtifactException or IOException or UnauthorizedAccessException)
         {
-            // Frees the space that it took.
+            // Frees the space of the partly unpacked version.
             WholeFolder.Delete(unfinished);
             throw;
         }
@@ -130,16 +129,19 @@ internal sealed class VersionMaker(AgentSelf self, ArtifactFetcher fetcher, Unpa
             HomeFolders.OpenWays(self.Paths.Data, Path.GetDirectoryName(folder)!);
             if (spec.Prepare.Count > 0)
             {
-                // Prepare steps write into it.
+                // Prepare steps run as this user and write into the folder.
                 UserAccount.Find(user).Own(unfinished, withContents: true);
             }
         }
 
-        // Last, so that nobody gets in while root works there.
+        // Permissions are opened last, so that no other user can enter the folder while root writes to it.
         File.SetUnixFileMode(unfinished, (UnixFileMode)0b111_101_101);
     }
 
-    /// <summary>Looks for the program, so that a mistyped one is found before the former version stops. Names that only an instance can complete, and files in its data, are left to the start.</summary>
+    /// <summary>
+    /// Checks that the executable exists, so that a typo is found before the previous version stops. Paths with per-instance
+    /// variables and files in the instance's data are only checked at start.
+    /// </summary>
     private void RequireProgram(VersionKey key, ComponentSpec spec, Configuration configuration, string folder)
     {
         var environment = StartOrders.EnvironmentOfPrepare(key, spec, self, configuration);
@@ -189,9 +191,9 @@ internal sealed class VersionMaker(AgentSelf self, ArtifactFetcher fetcher, Unpa
             }.RunAsync(cancel).ConfigureAwait(false);
             return outcome.ExitCode switch
             {
-                null => $"did not end within {step.TimeoutMs} ms and was killed",
+                null => $"did not finish within {step.TimeoutMs} ms and was killed",
                 0 => null,
-                var code => $"ended with exit code {code}",
+                var code => $"exited with code {code}",
             };
         }
         catch (Exception failure) when (failure is FileNotFoundException or Win32Exception or DriverException)

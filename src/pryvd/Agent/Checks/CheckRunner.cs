@@ -6,21 +6,26 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Checks;
 
-/// <summary>Runs the checks of this node's instances (H1), each on its own, and reports when their common result changes.</summary>
-/// <param name="turned">Called at each change; must not throw.</param>
-/// <param name="bootMs">CLOCK_BOOTTIME.</param>
-/// <param name="fails">Told why checks have not passed yet, at each new reason.</param>
-/// <param name="counts">Counts each check.</param>
+/// <summary>
+/// Runs the health checks of this node's instances (H1) independently of each other, and reports when their combined result
+/// changes.
+/// </summary>
+/// <param name="turned">Called on each change. Must not throw.</param>
+/// <param name="bootMs">Reads CLOCK_BOOTTIME.</param>
+/// <param name="fails">Called with each new reason why the checks have not passed yet.</param>
 internal sealed class CheckRunner(
     Func<AgentEvent.CheckTurned, ValueTask> turned, Func<long> bootMs, Func<AgentEvent.CheckFails, ValueTask>? fails = null, InstanceCounts? counts = null) : IAsyncDisposable
 {
-    /// <summary>Longest pause between checks until one has passed for the first time, so that a start is noticed soon.</summary>
+    /// <summary>Maximum interval between checks until the first result, so that a successful start is noticed quickly.</summary>
     private const int EagerMs = 200;
 
-    /// <summary>The same for a command in a container. Its engine takes a tenth of a second of processor time to start one.</summary>
+    /// <summary>
+    /// The startup interval for a command check in a container. It is longer because the engine needs 0.1 s of CPU time to start
+    /// a command.
+    /// </summary>
     private const int EagerInsideMs = 1_000;
 
-    /// <summary>So many reasons of one run are told as they come, and further ones at this pace.</summary>
+    /// <summary>Number of failure reasons per run that are reported immediately. Further reasons are rate-limited.</summary>
     private const int MostAtOnce = 5;
 
     private const int TellEachMs = 30_000;
@@ -96,7 +101,7 @@ internal sealed class CheckRunner(
             }
             catch (OperationCanceledException) when (_stop.IsCancellationRequested)
             {
-                // The run has ended or is being stopped, so nobody needs the result.
+                // The run has exited or is being stopped, so the result is not needed.
             }
         }
 
@@ -116,12 +121,16 @@ internal sealed class CheckRunner(
             }
             catch (DriverException silence) when (silence.IsEngineSilent)
             {
-                // The instance stays what it was: it may serve people well while its engine is away.
+                // The health status is left unchanged: the instance may be serving normally while its container engine is
+                // unreachable.
                 await TakeAsync(number, silence.Message, _results[number].Tally).ConfigureAwait(false);
             }
         }
 
-        /// <summary>An instance that stands still while its files are copied answers nobody. That says nothing about its health.</summary>
+        /// <summary>
+        /// An instance cannot respond while it is frozen for a copy of its files, so a check that fails during that time is
+        /// ignored.
+        /// </summary>
         private async Task<bool> WasHeldSinceAsync(long bootMs)
         {
             try
@@ -134,7 +143,9 @@ internal sealed class CheckRunner(
             }
         }
 
-        /// <summary>While an instance is not known to be healthy, the answer may come from another program that had its port before.</summary>
+        /// <summary>
+        /// Until an instance is known to be healthy, a check may be answered by another process that already had the port.
+        /// </summary>
         private async Task<string?> StrangerAsync(int number)
         {
             if (_results[number].Tally.IsHealthy == true || target.Driver is not { } driver || !target.Ports.TryGetValue(checks[number].Port, out var port) || target.Published.Any(item => item.Name == checks[number].Port))
@@ -150,7 +161,7 @@ internal sealed class CheckRunner(
             }
             catch (DriverException)
             {
-                // The runs are listed again elsewhere; the check itself has passed.
+                // The check itself passed. Driver failures are handled where the runs are listed.
                 return null;
             }
         }
@@ -178,11 +189,22 @@ internal sealed class CheckRunner(
             }
         }
 
-        /// <summary>A command may print something else each time, such as the time. Not each of that is for the whole cluster.</summary>
+        /// <summary>
+        /// Limits the rate of reports to the cluster, because a command's output may differ each time, for example by a
+        /// timestamp.
+        /// </summary>
         private bool MayTell() => _told < MostAtOnce || runner.BootMs() - _toldAt >= TellEachMs;
 
-        /// <summary>One unhealthy check is enough; healthy needs all of them.</summary>
-        private bool? Verdict() => _results.Any(r => r.Tally.IsHealthy == false) ? false : _results.All(r => r.Tally.IsHealthy == true) ? true : null;
+        /// <summary>Returns false if any check is unhealthy, true if all are healthy, and null otherwise.</summary>
+        private bool? Verdict()
+        {
+            if (_results.Any(r => r.Tally.IsHealthy == false))
+            {
+                return false;
+            }
+
+            return _results.All(r => r.Tally.IsHealthy == true) ? true : null;
+        }
 
         private string Problems() => string.Join("; ", _results.Where(r => r.Detail.Length > 0).Select(r => r.Detail));
 

@@ -12,45 +12,61 @@ using HealthService = Grpc.Health.V1.Health;
 
 namespace Pryvd.Agent.Checks;
 
-/// <summary>What the checks of one run need to know.</summary>
-/// <param name="Where">The address of this machine at which others reach the instance. It may change.</param>
-/// <param name="Environment">The instance's environment, for commands.</param>
+/// <summary>The inputs for the checks of one run.</summary>
+/// <param name="Where">Returns this machine's advertised address, which may change.</param>
+/// <param name="Environment">The instance's environment, for command checks.</param>
 internal sealed record ProbeTarget(
     Func<string> Where, IReadOnlyDictionary<string, int> Ports, IReadOnlyDictionary<string, string> Environment, string Folder, string Artifact, string? User)
 {
-    /// <summary>Ports behind which a container engine listens.</summary>
+    /// <summary>Ports that a container engine publishes.</summary>
     public IReadOnlyList<PortSpec> Published { get; init; } = [];
 
-    /// <summary>Where a port is reached.</summary>
+    /// <summary>Returns the address at which the named port is reachable.</summary>
     public string AddressOf(string port)
     {
         var (own, published) = (Where(), Published.FirstOrDefault(item => item.Name == port));
-        return published is null || IsLoopback(own) ? own : published.IsLocal ? $"{IPAddress.Loopback}"
-            : published.Address.Split(',') is [{ Length: > 0 } first, ..] all && !all.Contains(own) && !all.Contains(Core.PartNetworks.AnyAddress) ? first : own;
+        if (published is null || IsLoopback(own))
+        {
+            return own;
+        }
+
+        if (published.IsLocal)
+        {
+            return $"{IPAddress.Loopback}";
+        }
+
+        var addresses = published.Address.Split(',');
+        var includesOwn = addresses.Contains(own) || addresses.Contains(Core.PartNetworks.AnyAddress);
+        return addresses[0].Length > 0 && !includesOwn ? addresses[0] : own;
     }
 
-    /// <summary>Variables of the cluster that commands name.</summary>
+    /// <summary>Cluster variables that the check commands reference.</summary>
     public IReadOnlyDictionary<string, string> Variables { get; init; } = Core.Configuration.None.Values;
 
-    /// <summary>For messages that quote a command.</summary>
+    /// <summary>Redacts variable values in messages that quote a command.</summary>
     public Core.Wording Wording { get; init; } = Core.Wording.Plain;
 
-    /// <summary>Runs the commands of checks; null when this daemon runs them itself.</summary>
+    /// <summary>Runs command checks. If null, the daemon runs them itself.</summary>
     public IDriver? Driver { get; init; }
 
-    /// <summary>Whether all secrets are known that a command may print, so that its words can be told without them.</summary>
+    /// <summary>
+    /// Whether command output may be reported. True only if all secrets that a command could print are known and can be redacted.
+    /// </summary>
     public bool MayQuote { get; init; }
 
-    /// <summary>The run whose container the commands run in; null for the machine itself.</summary>
+    /// <summary>The run in whose container the commands execute, or null to execute them on the host.</summary>
     public (InstanceId Instance, long Run)? Inside { get; init; }
 
     private static bool IsLoopback(string address) => IPAddress.TryParse(address, out var parsed) && IPAddress.IsLoopback(parsed);
 }
 
-/// <summary>Checks an instance once. Null when it is healthy, else the reason: of a command what it printed last.</summary>
+/// <summary>
+/// Runs one health check once. The result is null on success, and otherwise the error. For a command, the error is its last line
+/// of output.
+/// </summary>
 internal static class Probes
 {
-    /// <summary>What a command prints beyond that is not looked at.</summary>
+    /// <summary>Command output beyond this size is ignored.</summary>
     private const int MaxOutput = 1 << 16;
 
     private const int MostSaid = 200;
@@ -59,14 +75,14 @@ internal static class Probes
     {
         AllowAutoRedirect = false, UseCookies = false, UseProxy = false, PooledConnectionLifetime = TimeSpan.FromSeconds(1), MaxResponseHeadersLength = 64,
 
-        // An instance is asked by its address, and whether it works is all that is asked.
+        // Certificates are not validated: the instance is contacted by address, and only its health matters.
         SslOptions = { RemoteCertificateValidationCallback = (_, _, _, _) => true },
     })
     {
         Timeout = Timeout.InfiniteTimeSpan,
     };
 
-    /// <exception cref="DriverException">A container engine is silent, so nothing is known of the instance.</exception>
+    /// <exception cref="DriverException">The container engine is unresponsive, so the instance's health is unknown.</exception>
     public static async Task<string?> LookAsync(CheckSpec check, ProbeTarget target, CancellationToken cancel)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -138,9 +154,9 @@ internal static class Probes
         return outcome.ExitCode switch
         {
             0 => null,
-            null => $"the command did not end within {check.TimeoutMs} ms{(said.Length > 0 ? $": {said}" : "")}",
+            null => $"the command did not finish within {check.TimeoutMs} ms{(said.Length > 0 ? $": {said}" : "")}",
             _ when said.Length > 0 => said,
-            var code => $"the command ended with exit code {code}",
+            var code => $"the command exited with code {code}",
         };
     }
 

@@ -3,10 +3,12 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Checks;
 
-/// <summary>Verifies the version of a running instance once (R10): as a check, but until there is a result and no longer.</summary>
+/// <summary>
+/// Verifies the version of a running instance once (R10). Works like a health check, but stops at the first verdict.
+/// </summary>
 internal static class VersionCheck
 {
-    /// <returns>Why it did not pass; null when it did.</returns>
+    /// <returns>The error, or null if the verification passed.</returns>
     public static async Task<string?> RunAsync(CheckSpec check, ProbeTarget target, CancellationToken cancel)
     {
         for (var tally = CheckTally.New; ; await Task.Delay(check.IntervalMs, cancel).ConfigureAwait(false))
@@ -22,7 +24,7 @@ internal static class VersionCheck
             }
             catch (DriverException)
             {
-                // The container engine is silent, which says nothing about the version.
+                // An unresponsive container engine says nothing about the version, so the check is retried.
             }
         }
     }

@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <content>What instances are configured with, and how running ones hear that it has changed.</content>
+/// <summary>Tracks the configuration of instances, and notifies running instances when it changes.</summary>
 public sealed partial class AgentCore
 {
     private Configuration? Configure(InstanceFacts facts, Assignment order)
@@ -15,7 +15,12 @@ public sealed partial class AgentCore
             _effects.Add(new AgentEffect.Configure(order));
         }
 
-        return !isNeeded ? Configuration.None : facts.LastConfiguration == Configuration.None ? null : facts.LastConfiguration;
+        if (!isNeeded)
+        {
+            return Configuration.None;
+        }
+
+        return facts.LastConfiguration == Configuration.None ? null : facts.LastConfiguration;
     }
 
     private void OnConfigured(AgentEvent.Configured configured)
@@ -26,7 +31,7 @@ public sealed partial class AgentCore
         }
     }
 
-    /// <summary>What a driver says of a run may quote its command.</summary>
+    /// <summary>Redacts the driver's messages about a run, because they may quote its command line.</summary>
     private DriverInstance Worded(DriverInstance run) => run.Trouble.Length == 0 && run.End is not { Reason.Length: > 0 } ? run : run with
     {
         Trouble = Worded(run.Instance, run.Trouble),
@@ -38,12 +43,12 @@ public sealed partial class AgentCore
         _ when reason.Length == 0 => reason,
         { Order: { } order, LastConfiguration: { } configuration } => StartOrders.WordingOf(order, _self, _orders.Epoch, configuration).Of(reason),
         { Order: { } order } when !Configuration.IsNeededBy(order.Spec) => reason,
-        _ => "why is shown once its variables are read",
+        _ => "the reason will be shown once its variables have been read",
     };
 
     /// <summary>
-    /// Tells a run of the files that have changed since it was started or told last. A crash in between tells it once more. One that still starts may
-    /// not be ready for a signal.
+    /// Notifies a run of files that changed since its start or the last notification. After a daemon crash the notification may
+    /// be repeated. A run that is still starting is skipped, because it may not handle signals yet.
     /// </summary>
     private void Tell(InstanceFacts facts)
     {
@@ -77,7 +82,7 @@ public sealed partial class AgentCore
         }
     }
 
-    /// <summary>Remembers what the present run has heard of.</summary>
+    /// <summary>Records the configuration hashes that the current run has received.</summary>
     private void Know(InstanceId instance, ImmutableSortedDictionary<string, string> marks)
     {
         Change(instance, facts => facts with { Known = marks });

@@ -1,25 +1,28 @@
 namespace Pryvd.Agent.Core;
 
-/// <content>Stopping with the machine.</content>
+/// <summary>Handles the shutdown of the machine.</summary>
 public sealed partial class AgentCore
 {
-    /// <summary>How long the leader, which may be on this node, needs to give away instances that may run elsewhere.</summary>
+    /// <summary>Time that the leader, which may be this node, needs to reassign the instances that can run elsewhere.</summary>
     private const int GiveAwayMs = 1_000;
 
-    /// <summary>Null unless the machine shuts down.</summary>
+    /// <summary>When to start stopping instances. Null unless the machine is shutting down.</summary>
     private long? _stopsAtMs;
 
-    /// <summary>Since when nothing runs here.</summary>
+    /// <summary>The time since which no instance has been running on this node.</summary>
     private long? _idleSinceMs;
 
-    /// <summary>Nothing runs here, the cluster knows it, and it has given away what may run elsewhere.</summary>
+    /// <summary>
+    /// True once all instances have stopped, the leader has been notified, and the instances that can run elsewhere have been
+    /// reassigned.
+    /// </summary>
     public bool HasEnded { get; private set; }
 
-    /// <summary>How long it may take until nothing runs here.</summary>
+    /// <summary>Maximum time that the shutdown of all instances may take.</summary>
     public int LongestEndMs => MachineEnd.PatienceMs + GiveAwayMs + _instances.Values
         .Where(facts => !facts.IsIdle).Select(facts => StopOf(facts).GraceMs).DefaultIfEmpty(0).Max();
 
-    /// <summary>Tells the driver a changed way to stop a component, which needs no restart.</summary>
+    /// <summary>Passes a changed stop policy to the driver. The instance does not need a restart for it.</summary>
     private void KeepStop(InstanceFacts facts)
     {
         foreach (var run in facts.Alive.Where(run => facts.IsOfOrder(run) && run.Stop is { } held && held != facts.Order!.Spec.Stop))

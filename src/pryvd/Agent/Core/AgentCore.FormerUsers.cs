@@ -2,10 +2,12 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <content>Data that came back from a copy may have people who have left since. Nothing is sent to the instance before they are deleted there.</content>
+/// <summary>
+/// Data restored from a copy may include users who were removed since. The instance gets no traffic until their data is deleted.
+/// </summary>
 public sealed partial class AgentCore
 {
-    /// <summary>Remembers it for a daemon that restarts while the instance runs.</summary>
+    /// <summary>The flag is also persisted, in case the daemon restarts while the instance runs.</summary>
     private void NoteFormerUsers(InstanceId instance, bool areThere)
     {
         Change(instance, facts => facts with { HasFormerUsers = areThere, DeleteTrouble = null });
@@ -15,7 +17,7 @@ public sealed partial class AgentCore
         }
     }
 
-    /// <summary>Of an instance with several programs the one with the hook holds all back.</summary>
+    /// <summary>In an instance with several parts, the part that has the delete hook blocks traffic for all of them.</summary>
     private void OnFormerUsersFound(InstanceId instance)
     {
         foreach (var held in _instances.Values.Where(facts => facts.Instance.Whole == instance && facts.Order?.Spec.Hooks.ContainsKey(HookNames.Delete) == true).ToList())
@@ -35,7 +37,7 @@ public sealed partial class AgentCore
         _instances[deleted.Instance] = facts with { Deleting = null, DeleteTrouble = deleted.Problem is null ? null : Later(facts with { Trouble = facts.DeleteTrouble }, deleted.Problem) };
         if (deleted.Problem is { } problem)
         {
-            Say(true, $"{deleted.Instance} has data of people who have left, and serves when it is deleted: {problem}");
+            Say(true, $"{deleted.Instance} has data of removed users and will not serve until that data is deleted: {problem}");
         }
         else if (facts.Current?.Run == deleted.Run)
         {

@@ -5,7 +5,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <content>Which orders are obeyed, and the leader's answers to reports.</content>
+/// <summary>Decides which assignments to accept, and handles the leader's replies to reports.</summary>
 public sealed partial class AgentCore
 {
     private void Obey()
@@ -33,9 +33,10 @@ public sealed partial class AgentCore
         _memory = _memory with { Through = newest > _memory.Through ? newest : _memory.Through };
     }
 
-    /// <param name="facts">Of the instance.</param>
-    /// <param name="order">Null when it is not this node's.</param>
-    /// <param name="isNew">Whether this node remembers nothing. Earlier orders were then given to an earlier life of it.</param>
+    /// <summary>Applies the assignment of one instance.</summary>
+    /// <param name="order">Null if the instance is not assigned to this node.</param>
+    /// <param name="isNew">True if the agent has no persisted memory. Existing assignments were then issued to an earlier
+    /// incarnation of this node.</param>
     private void Obey(InstanceFacts facts, Assignment? order, bool isNew)
     {
         if (order is null)
@@ -46,7 +47,7 @@ public sealed partial class AgentCore
 
         if (_memory.Obeyed.TryGetValue(facts.Instance, out var obeyed) && Mark(order) < obeyed.Mark)
         {
-            Say(true, $"{facts.Instance}: the order of {Mark(order)} is refused, because the newer one of {obeyed.Mark} was already obeyed.");
+            Say(true, $"{facts.Instance}: the assignment of {Mark(order)} is rejected, because the newer one of {obeyed.Mark} was already accepted.");
             return;
         }
 
@@ -68,18 +69,24 @@ public sealed partial class AgentCore
         }
     }
 
-    /// <summary>Its end counts when this node says that it has read the record of it. Whoever takes the instance over waits for that.</summary>
+    /// <summary>
+    /// A stop only counts once this node reports that it has read the recorded stop. The node that takes the instance over waits
+    /// for that report.
+    /// </summary>
     private static bool HasNowStopped(InstanceFacts facts, Assignment order, InstanceStatus? recorded) =>
         !order.Wanted && recorded is { State: InstanceState.Stopped } && facts.Recorded is not { State: InstanceState.Stopped };
 
-    /// <summary>The lease of an earlier life; null when none was granted, or when the driver shows what became of it.</summary>
+    /// <summary>
+    /// Returns the lease that an earlier incarnation of this node may still hold. Null if none was granted, or if the driver
+    /// knows the run.
+    /// </summary>
     private FormerLease? FormerOf(InstanceFacts facts, Assignment order) =>
         order.IsLeased && order.Generation <= _confirmed!.Value.Applied.Value
         && !facts.Alive.Concat(facts.LastEnd is { } last ? [last] : []).Any(run => run.Generation == order.Generation)
             ? new FormerLease(_nowMs + _orders.LongestLeaseMs, _orders.LongestLeaseMs)
             : null;
 
-    /// <summary>A daemon that restarts during a crash loop continues with its pause and the recorded loop.</summary>
+    /// <summary>Restores the backoff and the recorded crash loop, in case the daemon restarted during a crash loop.</summary>
     private static InstanceFacts Begun(InstanceFacts facts, Assignment order, InstanceStatus? recorded)
     {
         var crashes = facts.LastEnd is { } end && end.Generation == order.Generation && end.SpecVersion == order.RunVersion && end.Restart >= order.Restart && IsCrash(end)
@@ -96,7 +103,7 @@ public sealed partial class AgentCore
 
     private static bool IsCrash(DriverInstance run) => run.End!.Cause is not (RunEndCause.Stopped or RunEndCause.Fenced);
 
-    /// <summary>A changed order ends the troubles of the former one.</summary>
+    /// <summary>A changed assignment resets the crash history and start failures of the previous one.</summary>
     private InstanceFacts Continued(InstanceFacts facts, Assignment former, Assignment order)
     {
         var isOther = former.Generation != order.Generation;
@@ -114,7 +121,9 @@ public sealed partial class AgentCore
         return facts with { Crashes = CrashBook.Empty, Trouble = null, Folder = keepsFolder ? facts.Folder : FolderFacts.Unknown };
     }
 
-    /// <summary>The checks of a running instance changed. Its health stays as it was until the new ones have a result.</summary>
+    /// <summary>
+    /// Handles changed checks of a running instance. The instance keeps its health status until the new checks have a result.
+    /// </summary>
     private InstanceFacts Rechecked(InstanceFacts facts, Assignment former, Assignment order)
     {
         if (ReferenceEquals(former.Spec, order.Spec) || former.Spec.Checks.SequenceEqual(order.Spec.Checks))
@@ -148,13 +157,13 @@ public sealed partial class AgentCore
     {
         if (refusal != _refusal && refusal.Length > 0 && _instances.Count > 0)
         {
-            Say(true, $"Instances on this node stay as they are: {refusal}.");
+            Say(true, $"Instances on this node are left unchanged: {refusal}.");
         }
 
         _refusal = refusal;
     }
 
-    /// <summary>A lease counts from when the report that it answers was sent.</summary>
+    /// <summary>A lease is counted from the time at which the report was sent, not from the reply.</summary>
     private void OnAnswered(AgentReportReply reply)
     {
         var sentAtMs = _reporting.SentAtMs;

@@ -3,13 +3,13 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <content>The hook <c>release</c>, which runs once for each version before that starts.</content>
+/// <summary>Handles the <c>release</c> hook, which runs once per version before that version starts.</summary>
 public sealed partial class AgentCore
 {
-    /// <summary>The instance sees to the folder.</summary>
+    /// <summary>The hook uses the folder that its instance creates, so the folder is treated as ready.</summary>
     private static readonly FolderFacts _folderOfProgram = FolderFacts.Unknown with { Stage = FolderStage.Ready, LookAtMs = long.MaxValue };
 
-    /// <summary>A hook that takes longer than it may has failed.</summary>
+    /// <summary>Marks a release hook as failed when it exceeds its timeout.</summary>
     private void LimitRelease(InstanceFacts facts)
     {
         if (facts.Order is not { IsRelease: true } order)
@@ -21,7 +21,7 @@ public sealed partial class AgentCore
         var timeoutMs = order.Spec.Hooks[HookNames.Release].TimeoutMs;
         if (facts.Current is { } run && _nowMs >= run.StartedBootMs + timeoutMs)
         {
-            _instances[facts.Instance] = facts with { Health = new HealthFacts(run.Run, false, string.Create(CultureInfo.InvariantCulture, $"it did not end within {timeoutMs / 1_000.0:0.#} s")) };
+            _instances[facts.Instance] = facts with { Health = new HealthFacts(run.Run, false, string.Create(CultureInfo.InvariantCulture, $"it did not finish within {timeoutMs / 1_000.0:0.#} s")) };
         }
         else if (facts.Current is { } early)
         {
@@ -29,7 +29,10 @@ public sealed partial class AgentCore
         }
     }
 
-    /// <summary>What the new version waits for. While the former one runs, none of it makes way before; else only the program that has the hook waits.</summary>
+    /// <summary>
+    /// Returns the version state while the release hook is pending, or null. During an update no part of the previous version
+    /// stops before the hook finishes. Otherwise only the part that has the hook waits.
+    /// </summary>
     private VersionFacts? Unreleased(InstanceFacts facts)
     {
         if (facts.Order!.IsRelease || Others(facts).FirstOrDefault(other => other.Order is { IsRelease: true }) is not { } release || LocalDiff.IsDone(release))
@@ -38,19 +41,32 @@ public sealed partial class AgentCore
         }
 
         var isUpdate = Others(facts).Append(facts).Any(part => part.Order is not { IsRelease: true } && part.Current is { } run && !part.Obeys(run));
-        return !isUpdate && release.Order!.Program != facts.Instance ? null
-            : release.Status is { State: InstanceState.GaveUp } failed ? new VersionFacts(VersionStage.Failed, $"hook {HookNames.Release} failed: {failed.Detail}; 'pryvd logs {release.Instance}' has its output", 1, null)
-            // The time of the update stands still only while the hook runs. It may wait for a part that cannot get well before the update.
-            : VersionFacts.Unknown with { Stage = release is { Current: null, Starting: null, LastEnd: null } ? VersionStage.Preparing : VersionStage.Releasing };
+        if (!isUpdate && release.Order!.Program != facts.Instance)
+        {
+            return null;
+        }
+
+        if (release.Status is { State: InstanceState.GaveUp } failed)
+        {
+            return new VersionFacts(VersionStage.Failed, $"hook {HookNames.Release} failed: {failed.Detail}; 'pryvd logs {release.Instance}' has its output", 1, null);
+        }
+
+        // The update's timeout is paused only while the hook runs, because the hook may wait for a part that cannot become healthy before the update.
+        return VersionFacts.Unknown with { Stage = release is { Current: null, Starting: null, LastEnd: null } ? VersionStage.Preparing : VersionStage.Releasing };
     }
 
-    /// <summary>It may need other parts, such as a database. Those of the former version do, as long as they run.</summary>
+    /// <summary>
+    /// The hook may depend on other parts, such as a database. Running parts of the previous version satisfy the dependency.
+    /// </summary>
     private LocalStep? AwaitedByRelease(InstanceFacts facts)
     {
         var program = Facts(facts.Order!.Program);
         var awaited = facts.Order.Spec.After.Where(item => item.Value != PartStage.Done && Facts(facts.Instance with { Part = item.Key }) is not { Current.IsStarting: false, Status.State: InstanceState.Healthy }).Select(item => item.Key).ToList();
-        return program is { Current: null, Folder.Stage: not FolderStage.Ready } ? LocalStep.Say(InstanceState.Starting, "waits until the folder of its instance is there")
-            : awaited.Count > 0 ? LocalStep.Say(InstanceState.Starting, $"waits until {string.Join(" and ", awaited)} is healthy")
-            : null;
+        if (program is { Current: null, Folder.Stage: not FolderStage.Ready })
+        {
+            return LocalStep.Say(InstanceState.Starting, "waits until the folder of its instance exists");
+        }
+
+        return awaited.Count > 0 ? LocalStep.Say(InstanceState.Starting, $"waits until {string.Join(" and ", awaited)} is healthy") : null;
     }
 }

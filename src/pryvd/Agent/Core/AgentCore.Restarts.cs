@@ -3,10 +3,15 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <content>Which runs a restart leaves alone, and which ends people should hear of later, when the instance has long recovered.</content>
+/// <summary>
+/// Decides which runs a restart skips, and records unexpected exits so that operators can see them after the instance has
+/// recovered.
+/// </summary>
 public sealed partial class AgentCore
 {
-    /// <summary>A part that reads nothing of what has changed runs on when its instance restarts for that.</summary>
+    /// <summary>
+    /// When an instance restarts for a configuration change, a part that does not use the changed values keeps running.
+    /// </summary>
     private void LeaveAlone(InstanceFacts facts)
     {
         if (facts is { Order: { Wanted: true, RestartsChanged: true } order, Configuration: not null, IsOutdated: false } && (facts.Current ?? facts.LastEnd) is { } run && !facts.Asked.Contains(run.Run)

@@ -3,18 +3,29 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <content>Copies of instances: they follow a primary, and one of them takes its place.</content>
+/// <summary>Handles replica roles: following a primary, and promotion to primary.</summary>
 public sealed partial class AgentCore
 {
     /// <summary>
-    /// A follower runs under a lease that does not end, because the guard can shorten a lease but not give one to a run that has none. So it can become the
-    /// primary without another start.
+    /// A follower gets a practically unlimited lease, because the guard can shorten a lease but cannot add one to a run. This
+    /// lets a follower become the primary without a restart.
     /// </summary>
     private const long EndlessMs = 10L * 365 * 24 * 3_600 * 1_000;
 
-    private long? LeaseEndOf(InstanceFacts facts, Assignment order) => order.IsLeased ? facts.Lease!.EndBootMs : order.Spec.IsLeased ? _nowMs + EndlessMs : null;
+    private long? LeaseEndOf(InstanceFacts facts, Assignment order)
+    {
+        if (order.IsLeased)
+        {
+            return facts.Lease!.EndBootMs;
+        }
 
-    /// <summary>What a run hears with its start. Without a primary a follower goes on with what it copied before.</summary>
+        return order.Spec.IsLeased ? _nowMs + EndlessMs : null;
+    }
+
+    /// <summary>
+    /// Returns the configuration hashes that a new run starts with. If there is no primary, a follower keeps its previous role
+    /// and data.
+    /// </summary>
     private static ImmutableSortedDictionary<string, string> MarksOf(InstanceFacts facts)
     {
         var marks = facts.Configuration!.Marks;
@@ -32,7 +43,7 @@ public sealed partial class AgentCore
     {
         var (mark, end) = (facts.Configuration!.Role!.Mark, LeaseEndOf(facts, facts.Order!)!.Value);
 
-        // From now on it is renewed as any other lease.
+        // From now on the lease is renewed like any other.
         _instances[facts.Instance] = facts.WithAlive(facts.Current! with { LeaseEndBootMs = end }) with { Taking = mark };
         _effects.Add(new AgentEffect.ChangeRole(facts.Current!, facts.Order!, mark, end));
     }
@@ -54,7 +65,7 @@ public sealed partial class AgentCore
         }
         else if (facts.Current?.Run == run)
         {
-            // Its checks have its environment, which has the role.
+            // The checks are restarted, because their environment includes the role.
             _instances[taken.Instance] = facts = taken.Problem is null ? Unwatched(facts) : facts with { Unfit = run };
             Know(taken.Instance, taken.Problem is null ? facts.Known.SetItem(Configuration.OfRole, taken.Mark) : facts.Known);
         }

@@ -3,16 +3,19 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <content>Derives the next effects from the orders and from what runs.</content>
+/// <summary>Derives the next effects from the assignments and the current runs.</summary>
 public sealed partial class AgentCore
 {
     private const int RunsReserved = 64;
     private const int ShortenAgainMs = 2_000;
 
-    /// <summary>So long an instance with routes goes on after the cluster heard that it will stop: whoever follows the routes sends requests elsewhere first.</summary>
+    /// <summary>
+    /// How long an instance with routes keeps running after the cluster learns that it will stop, so that proxies send requests
+    /// elsewhere first.
+    /// </summary>
     private const int RoutesFollowMs = 1_000;
 
-    /// <summary>More steps would mean that two rules contradict each other.</summary>
+    /// <summary>Exceeding this limit means that two rules contradict each other.</summary>
     private const int MostStepsAtOnce = 8;
 
     private void Settle()
@@ -33,7 +36,7 @@ public sealed partial class AgentCore
             {
                 if (++steps > MostStepsAtOnce)
                 {
-                    throw new InvariantException($"{instance}: the agent does not come to rest");
+                    throw new InvariantException($"{instance}: the agent's reconciliation does not converge");
                 }
             }
 
@@ -51,12 +54,14 @@ public sealed partial class AgentCore
 
         if (_hasPartTurned)
         {
-            // Another part may wait for this, and had its turn before.
+            // Another part that was processed earlier in this pass may be waiting for this change.
             Wake(_nowMs);
         }
     }
 
-    /// <summary>An instance whose next step fails in a way that nobody foresaw stays as it is, and says why; it is tried again like one that could not be started.</summary>
+    /// <summary>
+    /// If a step throws unexpectedly, the instance is left unchanged and reports the error. It is retried like a failed start.
+    /// </summary>
     private bool TryAdvance(InstanceFacts facts)
     {
         var memory = _memory;
@@ -67,14 +72,14 @@ public sealed partial class AgentCore
         catch (Exception failure) when (failure is not InvariantException)
         {
             _memory = memory;
-            _instances[facts.Instance] = facts with { Trouble = Later(facts, $"a fault in pryvd: {failure.Message}") };
+            _instances[facts.Instance] = facts with { Trouble = Later(facts, $"internal error in pryvd: {failure.Message}") };
             _effects.Add(new AgentEffect.Fault(facts.Instance, failure));
             Wake(_nowMs + RelistMs);
             return false;
         }
     }
 
-    /// <summary>Takes the next step of an instance; false when there is none.</summary>
+    /// <summary>Takes the next step for an instance. Returns false if there is none.</summary>
     private bool Advance(InstanceFacts facts)
     {
         var step = _stopsAtMs is { } stopsAt
@@ -214,19 +219,24 @@ public sealed partial class AgentCore
         return _nowMs < until;
     }
 
-    /// <summary>A job that stops an instance lets a hook end its writes first. From then on its users wait for the next start.</summary>
+    /// <summary>
+    /// A job that stops an instance first runs a hook that stops its writes. Clients then wait for the next start, so there is
+    /// nothing to drain.
+    /// </summary>
     private static bool HasEndedWrites(Assignment order) => !order.Wanted && (order.Whole ?? order).Spec.Hooks is var hooks && (hooks.ContainsKey(HookNames.Freeze) || hooks.ContainsKey(HookNames.Demote));
 
     private void Stop(InstanceFacts facts, long run)
     {
         _instances[facts.Instance] = Unwatched(facts) with { Asked = facts.Asked.Add(run), Unwell = IsUnwell(facts, run) ? facts.Health : facts.Unwell };
         _effects.Add(new AgentEffect.Stop(facts.Instance, run, StopOf(facts)));
-        Say(false, $"{facts.Instance}: the run {run} is stopped: {WhyStopped(facts, run)}.");
+        Say(false, $"{facts.Instance}: stopping run {run}: {WhyStopped(facts, run)}.");
     }
 
     private StopPolicy StopOf(InstanceFacts facts) => facts.Order?.Spec.Stop ?? _memory.Obeyed.GetValueOrDefault(facts.Instance)?.Stop ?? StopPolicy.Default;
 
-    /// <summary>Whether the run is as ordered but its checks failed. That is the only reason to stop such a run.</summary>
+    /// <summary>
+    /// Whether the run matches its assignment but failed its checks. That is the only reason to stop such a run.
+    /// </summary>
     private bool IsUnwell(InstanceFacts facts, long run) => _stopsAtMs is null && facts is { Order.Wanted: true, Current: { } current, Health: { } health }
         && current.Run == run && health.Run == run && facts.Obeys(current);
 
@@ -236,13 +246,13 @@ public sealed partial class AgentCore
         _ when IsUnwell(facts, run) => $"its checks failed: {facts.Health!.Detail}",
         { Order: null } => "it is no longer assigned to this node",
         { Order.Wanted: false } => "it should not run",
-        { Current: { } current } when current.Run != run => "a newer run is there",
-        _ when HasLostNetwork(facts) => $"the network of {facts.Order.Spec.Network}, which it uses, is another one since that started again",
-        _ when facts.Again == run => "a restart of this program alone was asked for",
+        { Current: { } current } when current.Run != run => "a newer run exists",
+        _ when HasLostNetwork(facts) => $"it uses the network of {facts.Order.Spec.Network}, which restarted",
+        _ when facts.Again == run => "a restart of only this part was requested",
         { Current: { } current } when !facts.IsOfOrder(current) => "it was assigned to this node again",
-        { Order.Role: not InstanceRole.Alone, Current: { } current } when facts.Obeys(current) => "it has another role now",
-        { Current: { } current } when current.SpecVersion != facts.Order!.RunVersion => $"version {facts.Order.RunVersion} takes its place",
-        _ => "a restart was asked for",
+        { Order.Role: not InstanceRole.Alone, Current: { } current } when facts.Obeys(current) => "its role changed",
+        { Current: { } current } when current.SpecVersion != facts.Order!.RunVersion => $"version {facts.Order.RunVersion} replaces it",
+        _ => "a restart was requested",
     };
 
     private void CleanUp(InstanceFacts facts)
@@ -253,7 +263,7 @@ public sealed partial class AgentCore
         _memory = _memory with { Obeyed = _memory.Obeyed.Remove(facts.Instance) };
     }
 
-    /// <summary>Passes the leader's last grant on to the driver. The end of a lease only grows.</summary>
+    /// <summary>Passes the leader's latest lease grant to the driver. This only ever extends a lease.</summary>
     private void Renew(InstanceFacts facts)
     {
         if (facts is not { Order: { IsLeased: true } order, Lease: { } lease } || lease.Mark != Mark(order))
@@ -268,7 +278,10 @@ public sealed partial class AgentCore
         }
     }
 
-    /// <summary>A run that was found still has the long lease of a planned stop. Until that is shortened, no other node can have the instance, even if this one dies.</summary>
+    /// <summary>
+    /// A run adopted after a planned stop still has the extended lease. Until the lease is shortened, no other node can take the
+    /// instance over, even if this node dies.
+    /// </summary>
     private void Shorten(InstanceFacts facts)
     {
         if (facts is not { Order: { IsLeased: true } order, Lease: { } lease } || lease.Mark != Mark(order))
@@ -307,7 +320,9 @@ public sealed partial class AgentCore
         return facts with { Watched = null };
     }
 
-    /// <summary>The driver keeps the last end until something newer runs, so that a restarted daemon finds it.</summary>
+    /// <summary>
+    /// The driver keeps the record of the last exit until a newer run exists, so that a restarted daemon can find it.
+    /// </summary>
     private void ForgetOld(InstanceFacts facts)
     {
         var old = facts.Current is null ? [.. facts.Kept.Where(r => r != facts.LastEnd?.Run)] : facts.Kept;
@@ -350,7 +365,7 @@ public sealed partial class AgentCore
         Wake(_reporting.DueAtMs);
     }
 
-    /// <summary>Effects in order: what must be remembered comes first.</summary>
+    /// <summary>Returns the effects of this step. Persisting the memory comes first.</summary>
     private List<AgentEffect> Ordered()
     {
         var effects = _effects.ToList();

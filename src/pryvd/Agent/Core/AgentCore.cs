@@ -6,17 +6,20 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// The decisions of one node's agent: events go in, effects come out. It uses one thread, no I/O and no clock. It decides only what its orders leave
-/// open: when to restart an instance (H5), and not to start one that may run elsewhere (invariant 7).
+/// The decision logic of a node's agent: events go in, effects come out. It is single-threaded and uses no I/O and no clock. It
+/// decides only what the assignments leave open: when to restart an instance (H5), and when not to start one that may be running
+/// elsewhere (invariant 7).
 /// </summary>
 public sealed partial class AgentCore
 {
     private const int RelistMs = 500;
 
-    /// <summary>How often runs are listed even if nothing was heard, in case a message was lost.</summary>
+    /// <summary>Interval at which runs are listed even without an event, in case a message was lost.</summary>
     private const int LookAgainMs = 10_000;
 
-    /// <summary>A start may follow a look at its folder within this time; somebody may take the folder away later.</summary>
+    /// <summary>
+    /// How long a check of an instance's folder stays valid for a start. After that, the folder may have been removed.
+    /// </summary>
     private const int FolderSeenMs = 1_000;
 
     private AgentSelf _self;
@@ -47,22 +50,24 @@ public sealed partial class AgentCore
         }
     }
 
-    /// <summary>When the next <see cref="AgentEvent.Tick"/> is due at the latest, on CLOCK_BOOTTIME.</summary>
+    /// <summary>Deadline for the next <see cref="AgentEvent.Tick"/>, on CLOCK_BOOTTIME.</summary>
     public long NextWakeBootMs { get; private set; }
 
-    /// <summary>The facts of each instance, for watching and for tests.</summary>
+    /// <summary>The runtime state of each instance, for monitoring and tests.</summary>
     public IReadOnlyCollection<InstanceFacts> Instances => _instances.Values;
 
-    /// <summary>The index of the state that is obeyed.</summary>
+    /// <summary>Log index of the state whose assignments are in effect.</summary>
     public LogIndex Obeyed => _orders.Applied;
 
-    /// <param name="happened">The new event.</param>
-    /// <param name="nowBootMs">CLOCK_BOOTTIME; it never goes back.</param>
+    /// <summary>Handles one event and returns the resulting effects.</summary>
+    /// <param name="nowBootMs">CLOCK_BOOTTIME, which is monotonic.</param>
     public IReadOnlyList<AgentEffect> Step(AgentEvent happened, long nowBootMs) => Step([happened], nowBootMs);
 
-    /// <summary>Takes all of them before it decides: each decision looks at all instances, and its memory is flushed to the disk.</summary>
-    /// <param name="happened">The new events, in their order.</param>
-    /// <param name="nowBootMs">CLOCK_BOOTTIME; it never goes back.</param>
+    /// <summary>
+    /// Handles a batch of events in order before deciding. Batching matters because each decision visits all instances and
+    /// flushes the agent's memory to disk.
+    /// </summary>
+    /// <param name="nowBootMs">CLOCK_BOOTTIME, which is monotonic.</param>
     public IReadOnlyList<AgentEffect> Step(IReadOnlyList<AgentEvent> happened, long nowBootMs)
     {
         _nowMs = Math.Max(_nowMs, nowBootMs);
@@ -82,7 +87,7 @@ public sealed partial class AgentCore
         }
         else
         {
-            // The listing waits until all starts have ended, which may take longer than a lease.
+            // Leases are renewed anyway: the listing waits for all pending starts, which may take longer than a lease lasts.
             _instances.Values.ToList().ForEach(Renew);
         }
 
@@ -130,9 +135,10 @@ public sealed partial class AgentCore
         }
     }
 
-    // Runs
 
-    /// <summary>Asks for a listing when one is due. A listing and a start never overlap, because the listing might miss the new run.</summary>
+    /// <summary>
+    /// Requests a listing of the runs when one is due. A listing never overlaps a start, because it might miss the new run.
+    /// </summary>
     private void List()
     {
         if (_isListing || _instances.Values.Any(f => f.Starting is not null))
@@ -186,16 +192,16 @@ public sealed partial class AgentCore
         Change(run.Instance, f => f.WithAlive(run) with { Found = isNew ? run.Run : f.Found });
         if (isNew)
         {
-            Say(false, $"{run.Instance}: the run {run.Run} (pid {run.Pid}) was found and goes on.");
+            Say(false, $"{run.Instance}: run {run.Run} (pid {run.Pid}) was found and keeps running.");
         }
     }
 
-    /// <summary>Runs that the driver no longer knows have ended, even if the message about it was lost.</summary>
+    /// <summary>Treats runs that the driver no longer lists as exited, in case the exit message was lost.</summary>
     private void Vanished(InstanceId instance, IEnumerable<DriverInstance> runs)
     {
         foreach (var run in runs)
         {
-            Say(true, $"{instance}: the run {run.Run} is gone; how it ended is not known.");
+            Say(true, $"{instance}: run {run.Run} is gone; its exit status is unknown.");
             OnEnded(run with { End = new RunEnd(RunEndCause.Lost, null, 0, _nowMs) });
         }
     }
@@ -204,7 +210,7 @@ public sealed partial class AgentCore
     {
         if (_isListed || _isListing)
         {
-            Say(true, $"All runs on this node are listed again: {reason}");
+            Say(true, $"Listing all runs on this node again: {reason}");
         }
 
         (_isListed, _isListing, _listAtMs) = (false, false, _nowMs + RelistMs);
@@ -232,7 +238,7 @@ public sealed partial class AgentCore
         Say(!wasAsked, $"{run.Instance}: the run {run.Run} ended: {Text(run.End!)}.");
     }
 
-    /// <summary>What was found running may have been healthy before.</summary>
+    /// <summary>An adopted run is assumed to have been healthy before.</summary>
     private void OnCheckTurned(AgentEvent.CheckTurned turned) => Change(turned.Instance, f => f with
     {
         Health = new HealthFacts(turned.Run, turned.Healthy, Clip(turned.Detail)) { WasHealthy = turned.Healthy || f.Found == turned.Run || (f.Health is { WasHealthy: true } health && health.Run == turned.Run) },
@@ -240,7 +246,7 @@ public sealed partial class AgentCore
 
     private void OnStarted(DriverInstance run) => Change(run.Instance, f => f.WithAlive(run) with { Starting = null, Trouble = run.IsStarting ? f.Trouble : null });
 
-    /// <summary>A run that is not known yet comes with the answer to its start, or with the next listing.</summary>
+    /// <summary>Ignores an unknown run, which will arrive with the reply to its start or with the next listing.</summary>
     private void OnChanged(DriverInstance run) => Change(run.Instance, f => f.Alive.Any(known => known.Run == run.Run)
         ? f.WithAlive(run) with { Trouble = run.IsStarting ? f.Trouble : null }
         : f);
@@ -257,7 +263,6 @@ public sealed partial class AgentCore
         OnDriverFailed($"{failed.Instance} could not be started: {failed.Reason}");
     }
 
-    // Versions and folders
 
     private void Version(VersionKey key, Func<VersionFacts, VersionFacts> change)
     {
@@ -268,7 +273,9 @@ public sealed partial class AgentCore
     private void Folder(InstanceId instance, long generation, FolderFacts folder) =>
         Change(instance, f => f.Order?.Generation == generation && f.Folder.Stage == FolderStage.Making ? f with { Folder = folder } : f);
 
-    /// <summary>Remembers that a home was made, so that its loss is noticed even before the cluster has heard of it.</summary>
+    /// <summary>
+    /// Persists that a home was created, so that its loss is detected even before the cluster has recorded the home.
+    /// </summary>
     private void OnFolderMade(AgentEvent.FolderMade made)
     {
         Folder(made.Instance, made.Generation, FolderFacts.Unknown with { Stage = FolderStage.Ready, LookAtMs = _nowMs + FolderSeenMs });

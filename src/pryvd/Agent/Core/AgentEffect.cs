@@ -4,7 +4,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>Output of the agent, in an order that matters: <see cref="Remember"/> is durable before any later effect begins.</summary>
+/// <summary>
+/// An output of the agent. Order matters: <see cref="Remember"/> must be durable before any later effect starts.
+/// </summary>
 public abstract record AgentEffect
 {
     private AgentEffect()
@@ -16,62 +18,79 @@ public abstract record AgentEffect
     /// <summary>Answered by <see cref="AgentEvent.RunsListed"/> or <see cref="AgentEvent.DriverFailed"/>.</summary>
     public sealed record ListRuns : AgentEffect;
 
-    /// <summary>Reads what the order is configured with, from now on: answered by <see cref="AgentEvent.Configured"/> now and after each change.</summary>
+    /// <summary>
+    /// Starts watching the assignment's configuration. Answered by <see cref="AgentEvent.Configured"/> now and after each change.
+    /// </summary>
     public sealed record Configure(Assignment Assignment) : AgentEffect;
 
-    /// <summary>Fetches, unpacks and prepares what is missing; answered by <see cref="AgentEvent.VersionMade"/> or <see cref="AgentEvent.VersionFailed"/>.</summary>
+    /// <summary>
+    /// Fetches, unpacks and prepares a version. Answered by <see cref="AgentEvent.VersionMade"/> or
+    /// <see cref="AgentEvent.VersionFailed"/>.
+    /// </summary>
     public sealed record MakeVersion(VersionKey Key, ComponentSpec Spec, Configuration Configuration) : AgentEffect;
 
-    /// <summary>The unpacked versions that are needed; others may be deleted. Running ones are named by their numbers.</summary>
+    /// <summary>
+    /// Lists the unpacked versions that are needed; others may be deleted. Running versions are identified by number.
+    /// </summary>
     public sealed record KeepVersions(IReadOnlyList<VersionKey> Needed, IReadOnlyList<(string Component, long Version)> Running) : AgentEffect;
 
     /// <summary>Answered by <see cref="AgentEvent.FolderMade"/> or <see cref="AgentEvent.FolderFailed"/>.</summary>
     public sealed record MakeFolder(Assignment Assignment) : AgentEffect;
 
-    /// <summary>The instance is no longer this node's. Its scratch folder is deleted; a home stays and is mentioned in the log.</summary>
-    /// <param name="IsLast">False for a part that goes while others of its instance stay, with the folder that they share.</param>
+    /// <summary>
+    /// The instance is no longer assigned to this node. Its scratch folder is deleted; its home is kept and logged.
+    /// </summary>
+    /// <param name="IsLast">False if other parts of the instance remain and still use the shared folder.</param>
     public sealed record CleanUp(InstanceId Instance, bool IsLast = true) : AgentEffect;
 
     /// <summary>Answered by <see cref="AgentEvent.Started"/> or <see cref="AgentEvent.StartFailed"/>.</summary>
     public sealed record Start(StartOrder Order) : AgentEffect;
 
-    /// <summary>Stops a run. Its end arrives as <see cref="AgentEvent.RunEnded"/>, and a failed call as <see cref="AgentEvent.DriverFailed"/>.</summary>
+    /// <summary>
+    /// Stops a run. The exit is reported as <see cref="AgentEvent.RunEnded"/>, and a failed call as
+    /// <see cref="AgentEvent.DriverFailed"/>.
+    /// </summary>
     public sealed record Stop(InstanceId Instance, long Run, StopPolicy Policy) : AgentEffect;
 
-    /// <summary>Tells the driver how to stop the run if it has to.</summary>
+    /// <summary>Updates the stop policy that the driver uses when it has to stop the run on its own.</summary>
     public sealed record SetStop(InstanceId Instance, long Run, StopPolicy Policy) : AgentEffect;
 
     public sealed record SetLease(InstanceId Instance, long Run, long LeaseEndBootMs) : AgentEffect;
 
-    /// <summary>Shortens a lease to what is granted now, because a planned stop is over. The next listing shows the result.</summary>
+    /// <summary>Shortens a lease to the current grant after a planned stop. The next listing shows the result.</summary>
     public sealed record ShortenLease(InstanceId Instance, long Run, long LeaseEndBootMs) : AgentEffect;
 
     public sealed record Forget(InstanceId Instance, long Run) : AgentEffect;
 
-    /// <summary>Starts the checks of this run. Their changes arrive as <see cref="AgentEvent.CheckTurned"/>.</summary>
+    /// <summary>Starts the checks of a run. Health changes are reported as <see cref="AgentEvent.CheckTurned"/>.</summary>
     public sealed record Watch(DriverInstance Run, Assignment Assignment, Configuration Configuration) : AgentEffect;
 
-    /// <summary>Tells a run that files have changed, by the signals and commands that they ask for; answered by <see cref="AgentEvent.Told"/>.</summary>
+    /// <summary>
+    /// Notifies a run of changed files, using the signals and commands that the files specify. Answered by
+    /// <see cref="AgentEvent.Told"/>.
+    /// </summary>
     public sealed record Tell(DriverInstance Run, Assignment Assignment, Configuration Configuration, IReadOnlyList<FileSpec> Changed) : AgentEffect;
 
     /// <summary>Verifies the version of this run; answered by <see cref="AgentEvent.Verified"/>.</summary>
     public sealed record Verify(DriverInstance Run, Assignment Assignment, Configuration Configuration) : AgentEffect;
 
-    /// <summary>Lets a run delete the data of people who have left the instance; answered by <see cref="AgentEvent.FormerUsersDeleted"/>.</summary>
+    /// <summary>
+    /// Has a run delete the data of users who were removed from the instance. Answered by
+    /// <see cref="AgentEvent.FormerUsersDeleted"/>.
+    /// </summary>
     public sealed record DeleteFormerUsers(DriverInstance Run, Assignment Assignment) : AgentEffect;
 
     /// <summary>Runs the thaw hook; answered by <see cref="AgentEvent.Thawed"/>.</summary>
     public sealed record Thaw(DriverInstance Run, Assignment Assignment) : AgentEffect;
 
-    /// <summary>Lets a copy that does not run take its data from its primary; answered by <see cref="AgentEvent.RoleTaken"/>.</summary>
+    /// <summary>Has a stopped replica copy its data from the primary. Answered by <see cref="AgentEvent.RoleTaken"/>.</summary>
     public sealed record Follow(Assignment Assignment, string Mark) : AgentEffect;
 
-    /// <summary>Tells a run its new role or its new primary; answered by <see cref="AgentEvent.RoleTaken"/>.</summary>
-    /// <param name="LeaseEndBootMs">When the run must end from now on unless its lease is renewed. It is set before the run takes writes.</param>
+    /// <summary>Notifies a run of its new role or new primary. Answered by <see cref="AgentEvent.RoleTaken"/>.</summary>
+    /// <param name="LeaseEndBootMs">The new lease expiry. It is set before the run accepts writes.</param>
     public sealed record ChangeRole(DriverInstance Run, Assignment Assignment, string Mark, long LeaseEndBootMs) : AgentEffect;
 
-    /// <summary>Counts, for people, a run that ended though nobody had asked for it. A restarted daemon may count the same run again.</summary>
-    /// <param name="How">It ended.</param>
+    /// <summary>Records an unexpected exit for operators. A restarted daemon may count the same run again.</summary>
     public sealed record CountRestart(InstanceId Instance, long Run, string How) : AgentEffect;
 
     public sealed record Unwatch(InstanceId Instance, long Run) : AgentEffect;
@@ -79,9 +98,9 @@ public abstract record AgentEffect
     /// <summary>Sends a report to the leader; answered by <see cref="AgentEvent.ReportAnswered"/> or <see cref="AgentEvent.ReportFailed"/>.</summary>
     public sealed record Report(AgentReport Message, int PatienceMs) : AgentEffect;
 
-    /// <summary>A fault of this program holds up one instance; the others go on.</summary>
+    /// <summary>An internal error blocks one instance. Other instances are not affected.</summary>
     public sealed record Fault(InstanceId Instance, Exception Failure) : AgentEffect;
 
-    /// <summary>Writes to the daemon's log what the agent did and why, or what is wrong.</summary>
+    /// <summary>Writes a message to the daemon's log.</summary>
     public sealed record Say(bool Warning, string Message) : AgentEffect;
 }

@@ -4,16 +4,16 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>What the agent must know after a restart of the daemon. It is durable before the agent acts on it.</summary>
-/// <param name="Through">The newest order that was ever obeyed here. Older states are ignored.</param>
+/// <summary>Agent state that must survive a daemon restart. It is persisted before the agent acts on it.</summary>
+/// <param name="Through">The newest assignment ever accepted on this node. Older states are ignored.</param>
 /// <param name="RunsBelow">Run numbers below this may have been used.</param>
-/// <param name="Obeyed">Instances that may run here or have data here.</param>
+/// <param name="Obeyed">Instances that may be running or have data on this node.</param>
 public sealed record AgentMemory(OrderMark Through, long RunsBelow, ImmutableSortedDictionary<InstanceId, ObeyedOrder> Obeyed)
 {
     public static readonly AgentMemory Empty = new(OrderMark.None, 1, ImmutableSortedDictionary<InstanceId, ObeyedOrder>.Empty);
 }
 
-/// <summary>The age of an order: first the epoch, then the index of the command that gave it.</summary>
+/// <summary>Orders assignments by age: first by epoch, then by the index of the command that issued them.</summary>
 public readonly record struct OrderMark(Epoch Epoch, long Generation) : IComparable<OrderMark>
 {
     public static readonly OrderMark None = new(default, 0);
@@ -32,24 +32,30 @@ public readonly record struct OrderMark(Epoch Epoch, long Generation) : ICompara
     public override string ToString() => $"epoch {Epoch.Value}, generation {Generation}";
 }
 
-/// <summary>The last order that was obeyed for an instance, with what is needed to stop it when the order is gone.</summary>
-/// <param name="HomeMade">Whether its home was made here under this order, even if the cluster has not heard of it.</param>
-/// <param name="Former">An earlier lease under which the instance may still run; null once it was started here.</param>
+/// <summary>
+/// The last accepted assignment of an instance. Includes the stop policy, which is still needed after the assignment is removed.
+/// </summary>
+/// <param name="HomeMade">Whether the home was created on this node under this assignment, even if the cluster has not recorded
+/// that.</param>
+/// <param name="Former">An earlier lease under which the instance may still be running. Null once the instance was started
+/// here.</param>
 public sealed record ObeyedOrder(OrderMark Mark, StopPolicy Stop, bool HomeMade = false, FormerLease? Former = null)
 {
-    /// <summary>Whether its home may have data of people who have left the instance. It serves when that is deleted.</summary>
+    /// <summary>
+    /// Whether the home may contain data of removed users. The instance does not serve until that data is deleted.
+    /// </summary>
     public bool HasFormerUsers { get; init; }
 
-    /// <summary>The <see cref="Configuration.Marks"/> of which the last run has heard.</summary>
+    /// <summary>The <see cref="Configuration.Marks"/> that the last run has received.</summary>
     public ImmutableSortedDictionary<string, string> Known { get; init; } = Configuration.NoMarks;
 }
 
 /// <summary>
-/// A lease that was granted to this node before it lost its data, or to the machine whose name it took. This daemon can neither see nor stop a run
-/// under that lease.
+/// A lease granted to this node before it lost its data, or to the machine whose name it took. This daemon can neither see nor
+/// stop a run under that lease.
 /// </summary>
-/// <param name="EndBootMs">When it has ended for certain, on CLOCK_BOOTTIME.</param>
-/// <param name="LongestMs">How long it can be valid at most. After a reboot this time counts from the start.</param>
+/// <param name="EndBootMs">When the lease has certainly expired, on CLOCK_BOOTTIME.</param>
+/// <param name="LongestMs">Maximum duration of the lease. After a reboot it is counted from the start.</param>
 public sealed record FormerLease(long EndBootMs, long LongestMs)
 {
     public FormerLease Within(long nowBootMs) => EndBootMs <= nowBootMs + LongestMs ? this : this with { EndBootMs = nowBootMs + LongestMs };

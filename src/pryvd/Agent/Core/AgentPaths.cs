@@ -4,8 +4,8 @@ using Pryvd.Model.Copies;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>The agent's files in the data folder.</summary>
-/// <param name="Data">Absolute path.</param>
+/// <summary>Paths of the agent's files in the data folder.</summary>
+/// <param name="Data">Absolute path of the data folder.</param>
 public sealed record AgentPaths(string Data)
 {
     public const string ArrivingMark = ".moving-";
@@ -13,10 +13,10 @@ public sealed record AgentPaths(string Data)
     public const string DepartedMark = CopyPolicy.RetiredSuffix;
     public const string StandbyMark = ".standby";
 
-    /// <summary>What was in the way of other data, or was given up for it.</summary>
+    /// <summary>Marks data that was set aside because other data replaced it.</summary>
     public const string FormerMark = ".former-";
 
-    /// <summary>Artifacts by their content.</summary>
+    /// <summary>The content-addressed artifact store.</summary>
     public string Artifacts => $"{Data}/artifacts";
 
     /// <summary>Unpacked versions: COMPONENT/VERSION-CONTENT.</summary>
@@ -26,7 +26,7 @@ public sealed record AgentPaths(string Data)
 
     public string Scratches => $"{Data}/scratch";
 
-    /// <summary>Users' data on its way to a backup or from one, in a folder for each job.</summary>
+    /// <summary>Staging area for backups and restores of users' data, with one folder per job.</summary>
     public string UserBackups => $"{Data}/user-backups";
 
     /// <summary>Rendered files.</summary>
@@ -40,41 +40,51 @@ public sealed record AgentPaths(string Data)
     /// <summary>Parts share the home of their instance.</summary>
     public string Home(InstanceId instance) => $"{Homes}/{instance.Whole}";
 
-    /// <summary>Where a move copies a home to, in a folder of its own beside where it will be.</summary>
+    /// <summary>The target of a move's copy, in a separate folder next to the future home.</summary>
     public string Copied(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyingMark}{job}/home");
 
-    /// <summary>A link to the copy that a move makes.</summary>
+    /// <summary>A link to the copy that a move creates.</summary>
     public string CopyLink(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}.copy-{job}");
 
-    /// <summary>Where a job brings the data of a backup, or an instance writes what is to be saved: beside its home.</summary>
+    /// <summary>
+    /// Staging folder next to the home, into which a job restores a backup or an instance writes the data to back up.
+    /// </summary>
     public string Arriving(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{ArrivingMark}{job}");
 
-    /// <summary>What this node knows of the last backup of an instance.</summary>
+    /// <summary>This node's record of the last backup of an instance.</summary>
     public string SavedBefore(InstanceId instance) => $"{Data}/saved/{instance.ToString().Replace('/', ':')}";
 
-    /// <summary>What a job knows of the files that it copies, beside the copy.</summary>
+    /// <summary>The file lists of a job's copy, stored next to the copy.</summary>
     public string CopyLists(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{CopyingMark}{job}/files");
 
-    /// <summary>The standby of an instance that has its home elsewhere. Its name is none of a home.</summary>
+    /// <summary>The standby of an instance whose home is on another node. The name cannot collide with that of a home.</summary>
     public string Standby(InstanceId instance) => $"{Home(instance)}{StandbyMark}";
 
-    /// <summary>What a job left behind on the node that had the home.</summary>
+    /// <summary>The old data that a job left on the node that had the home.</summary>
     public string Departed(InstanceId instance, long job) => string.Create(CultureInfo.InvariantCulture, $"{Home(instance)}{DepartedMark}{job}");
 
     public string Scratch(InstanceId instance) => $"{Scratches}/{instance.Whole}";
 
     public string FilesOf(InstanceId instance) => $"{Files}/{instance}";
 
-    /// <summary>The folder of the instance, with those of all its parts.</summary>
+    /// <summary>The instance's root folder, which contains the folders of all its parts.</summary>
     public string RootOf(Assignment assignment) => assignment.Spec.KeepsData ? Home(assignment.Instance) : Scratch(assignment.Instance);
 
-    /// <summary>The instance's own folder; of a part that is a program, one within it.</summary>
+    /// <summary>The data folder of an assignment: the root folder, or a subfolder for a part that is not a container.</summary>
     public string DataOf(Assignment assignment) => RootOf(assignment) + PlaceOf(assignment);
 
-    /// <summary>Where that is below the folder of the instance; empty for the folder itself.</summary>
-    public static string PlaceOf(Assignment assignment) => assignment is not { Whole: not null, Spec: { Image: null, Folders: var folders } } ? ""
-        : folders.TryGetValue("", out var name) ? $"/{name}"
-        : $"/{SpecRules.OwnFolders}/{assignment.Program.Part}";
+    /// <summary>
+    /// Returns the data folder's path relative to the root folder, or an empty string for the root folder itself.
+    /// </summary>
+    public static string PlaceOf(Assignment assignment)
+    {
+        if (assignment is not { Whole: not null, Spec: { Image: null, Folders: var folders } })
+        {
+            return "";
+        }
+
+        return folders.TryGetValue("", out var name) ? $"/{name}" : $"/{SpecRules.OwnFolders}/{assignment.Program.Part}";
+    }
 
     public string LogsOf(InstanceId instance) => $"{Logs}/{instance}";
 }

@@ -3,47 +3,52 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>What an instance is configured with beside its order: variables of the cluster, and files that are made from templates.</summary>
+/// <summary>
+/// The configuration that an instance needs in addition to its assignment: cluster variables, and files rendered from templates.
+/// </summary>
 public sealed record Configuration
 {
-    /// <summary>The name under which <see cref="Marks"/> has all that is read by a start alone.</summary>
+    /// <summary>Key in <see cref="Marks"/> for the hash of everything that is read only at start.</summary>
     public const string Start = "";
 
-    /// <summary>And the role of a copy. No path begins like that.</summary>
+    /// <summary>Key in <see cref="Marks"/> for the role of a replica. It cannot collide with a file path.</summary>
     public const string OfRole = "/role";
 
-    /// <summary>And the restart that left a run alone, because nothing that it reads had changed.</summary>
+    /// <summary>Key in <see cref="Marks"/> for a restart that skipped the run because none of its inputs had changed.</summary>
     public const string OfRestart = "/restart";
 
     public static readonly ImmutableSortedDictionary<string, string> NoMarks = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
 
-    /// <summary>For orders that need none.</summary>
+    /// <summary>For assignments that need no configuration.</summary>
     public static readonly Configuration None = new() { Generation = 0, SpecVersion = 0 };
 
-    /// <summary>Of the order that it is for.</summary>
+    /// <summary>Generation of the assignment that this configuration belongs to.</summary>
     public required long Generation { get; init; }
 
     public required long SpecVersion { get; init; }
 
-    /// <summary>By name, as in <c>${var.smtp.host}</c>.</summary>
+    /// <summary>Variable values by name, as in <c>${var.smtp.host}</c>.</summary>
     public IReadOnlyDictionary<string, string> Values { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>The secrets that the instance reads in any way: their names by their values as JSON. Messages have no values (<see cref="Wording"/>).</summary>
+    /// <summary>
+    /// Names of all secrets that the instance reads, keyed by their JSON values. <see cref="Wording"/> uses them to redact
+    /// messages.
+    /// </summary>
     public IReadOnlyDictionary<string, string> Secrets { get; init; } = new Dictionary<string, string>();
 
     /// <summary>
-    /// Hashes that differ when the instance must hear of a change: of each file by its path, where that asks for a signal or a command, and of
-    /// what needs another start.
+    /// Hashes for detecting changes that the instance must react to: one per file that has a reload signal or command, keyed by
+    /// path, and one for everything that requires a restart.
     /// </summary>
     public ImmutableSortedDictionary<string, string> Marks { get; init; } = NoMarks;
 
-    /// <summary>Null for an instance with one copy alone.</summary>
+    /// <summary>Null if the instance is not replicated.</summary>
     public RoleFacts? Role { get; init; }
 
-    /// <summary>Why the instance cannot be started; empty when it can.</summary>
+    /// <summary>The reason why the instance cannot start, or empty.</summary>
     public string Problem { get; init; } = "";
 
-    /// <summary>What people should know though it can be started: a file that could not be made anew.</summary>
+    /// <summary>A warning that does not prevent a start, such as a file that could not be rendered again.</summary>
     public string Note { get; init; } = "";
 
     /// <summary>The code for <see cref="Problem"/>.</summary>

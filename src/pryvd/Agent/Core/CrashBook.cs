@@ -4,30 +4,34 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>The crashes of an instance under one order, and their consequences (H5): growing pauses and, after too many crashes, a crash loop.</summary>
-/// <param name="Streak">Crashes since a run last survived the whole window.</param>
-/// <param name="Within">Times of the last crashes within the window, on CLOCK_BOOTTIME.</param>
-/// <param name="IsLoop">Whether it is a crash loop. Ends when a run survives the whole window.</param>
-/// <param name="NextAtMs">No start before this time.</param>
+/// <summary>
+/// Tracks the crashes of an instance under one assignment, and derives the backoff and the crash loop state from them (H5).
+/// </summary>
+/// <param name="Streak">Number of crashes since a run last survived the whole window.</param>
+/// <param name="Within">Times of the latest crashes within the window, on CLOCK_BOOTTIME.</param>
+/// <param name="IsLoop">Whether the instance is in a crash loop. Cleared when a run survives the whole window.</param>
+/// <param name="NextAtMs">Earliest time of the next start.</param>
 public sealed record CrashBook(int Streak, ImmutableArray<long> Within, bool IsLoop, long NextAtMs)
 {
-    /// <summary>So many runs in a row that never passed their checks are a crash loop, too: each takes longer than a crash, so they would never be enough for a window.</summary>
+    /// <summary>
+    /// This many consecutive runs that never pass their checks also count as a crash loop. Such runs fail too slowly to reach the
+    /// limit within the window.
+    /// </summary>
     private const int MostNeverWell = 2;
 
     public static readonly CrashBook Empty = new(0, [], false, 0);
 
-    /// <summary>The book of a crash loop that a restarted daemon finds recorded.</summary>
+    /// <summary>The history for a restarted daemon that finds a recorded crash loop.</summary>
     public static CrashBook Looping(RestartPolicy policy) => new(policy.LoopCrashes, [], true, 0);
 
-    /// <summary>Runs in a row that never passed their checks.</summary>
+    /// <summary>Number of consecutive runs that never passed their checks.</summary>
     public int NeverWell { get; init; }
 
-    /// <summary>All of them.</summary>
+    /// <summary>Total number of crashes.</summary>
     public int Failures { get; init; }
 
-    /// <param name="run">That has ended.</param>
-    /// <param name="policy">Of its component.</param>
-    /// <param name="wasNeverWell">Whether it was stopped because its checks had never passed.</param>
+    /// <summary>Returns the history with one more crash.</summary>
+    /// <param name="wasNeverWell">Whether the run was stopped because its checks never passed.</param>
     public CrashBook Crashed(DriverInstance run, RestartPolicy policy, bool wasNeverWell = false)
     {
         var end = run.End!.EndedBootMs;
@@ -43,6 +47,9 @@ public sealed record CrashBook(int Streak, ImmutableArray<long> Within, bool IsL
         };
     }
 
-    /// <summary>How long a looping instance must run before it counts as healthy. Crashes at a slower pace would be no loop.</summary>
+    /// <summary>
+    /// How long an instance in a crash loop must run before it counts as healthy. Crashes further apart than this would not form
+    /// a loop.
+    /// </summary>
     public static int CalmMs(RestartPolicy policy) => policy.LoopWindowMs / Math.Max(1, policy.LoopCrashes);
 }

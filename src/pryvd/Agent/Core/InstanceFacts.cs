@@ -5,7 +5,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>Everything that the agent knows of one instance. Each change replaces the whole record.</summary>
+/// <summary>The agent's runtime state of one instance. Each change replaces the whole record.</summary>
 public sealed record InstanceFacts(InstanceId Instance)
 {
     private const int EndsKept = 16;
@@ -13,51 +13,54 @@ public sealed record InstanceFacts(InstanceId Instance)
     /// <summary>Null when the instance is not assigned to this node.</summary>
     public Assignment? Order { get; init; }
 
-    /// <summary>The version that the order needs.</summary>
+    /// <summary>The version that the assignment requires.</summary>
     public VersionKey? Version { get; init; }
 
-    /// <summary>What was read last, perhaps for a former order; null before.</summary>
+    /// <summary>The most recently loaded configuration, possibly for a previous assignment. Null until the first load.</summary>
     public Configuration? LastConfiguration { get; init; }
 
-    /// <summary>What the present order is configured with; null while that is not known.</summary>
+    /// <summary>The configuration of the current assignment, or null while it is not loaded yet.</summary>
     public Configuration? Configuration => LastConfiguration is { } last && (last == Configuration.None || last.IsFor(Order!)) ? last : null;
 
-    /// <summary>The <see cref="Core.Configuration.Marks"/> of which the last run has heard.</summary>
+    /// <summary>The <see cref="Core.Configuration.Marks"/> that the last run has received.</summary>
     public ImmutableSortedDictionary<string, string> Known { get; init; } = Core.Configuration.NoMarks;
 
-    /// <summary>The run that is being told of changed files.</summary>
+    /// <summary>The run that is currently being notified of changed files.</summary>
     public long? Telling { get; init; }
 
-    /// <summary>Why the present run could not be told.</summary>
+    /// <summary>The reason why the current run could not be notified of changed files.</summary>
     public string TellProblem { get; init; } = "";
 
-    /// <summary>The status that the cluster has recorded under this order.</summary>
+    /// <summary>The status that the cluster has recorded under this assignment.</summary>
     public InstanceStatus? Recorded { get; init; }
 
     /// <summary>Live runs, the oldest first. More than one is an error, which the next steps correct.</summary>
     public ImmutableList<DriverInstance> Alive { get; init; } = [];
 
-    /// <summary>The run that an earlier daemon had started.</summary>
+    /// <summary>A run that an earlier daemon process started.</summary>
     public long? Found { get; init; }
 
-    /// <summary>The run that is about to be told to stop, and since when; on CLOCK_BOOTTIME.</summary>
+    /// <summary>The run that is draining before its stop, and since when, on CLOCK_BOOTTIME.</summary>
     public (long Run, long SinceMs)? Leaving { get; init; }
 
-    /// <summary>Runs that were told to stop.</summary>
+    /// <summary>Runs for which a stop was requested.</summary>
     public ImmutableSortedSet<long> Asked { get; init; } = [];
 
-    /// <summary>The newest runs whose end was seen. An older listing must not bring them back.</summary>
+    /// <summary>The latest runs known to have exited, so that a stale listing cannot mark them as alive again.</summary>
     public ImmutableList<long> Ended { get; init; } = [];
 
-    /// <summary>Ends that the driver still keeps. They are forgotten with the next start, so that a restarted daemon still finds the last one.</summary>
+    /// <summary>
+    /// Exited runs whose records the driver still keeps. They are released only at the next start, so that a restarted daemon
+    /// still finds the last exit.
+    /// </summary>
     public ImmutableList<long> Kept { get; init; } = [];
 
     public DriverInstance? LastEnd { get; init; }
 
-    /// <summary>The last run whose end was counted, or needed not to be.</summary>
+    /// <summary>The last run whose exit was evaluated for the restart counter.</summary>
     public long? Counted { get; init; }
 
-    /// <summary>The run number of a start that is under way.</summary>
+    /// <summary>The run number of a start in progress.</summary>
     public long? Starting { get; init; }
 
     public FolderFacts Folder { get; init; } = FolderFacts.Unknown;
@@ -68,10 +71,12 @@ public sealed record InstanceFacts(InstanceId Instance)
 
     public LeaseFacts? Lease { get; init; }
 
-    /// <summary>A lease of an earlier life of this node, under which the instance may still run unseen.</summary>
+    /// <summary>
+    /// A lease of an earlier incarnation of this node, under which the instance may still be running undetected.
+    /// </summary>
     public FormerLease? Former { get; init; }
 
-    /// <summary>The latest end of a lease that this daemon asked the driver to set. The call may still be under way.</summary>
+    /// <summary>The latest lease expiry that this daemon asked the driver to set. The call may still be in flight.</summary>
     public long LeaseAskedMs { get; init; }
 
     /// <summary>When the driver was last asked to shorten a lease.</summary>
@@ -79,22 +84,22 @@ public sealed record InstanceFacts(InstanceId Instance)
 
     public HealthFacts? Health { get; init; }
 
-    /// <summary>Why the checks of a run that starts have not passed yet.</summary>
+    /// <summary>The reason why the checks of a starting run have not passed yet.</summary>
     public string CheckProblem { get; init; } = "";
 
-    /// <summary>The run that was told to stop because its checks failed, and their result. Its end counts as a crash.</summary>
+    /// <summary>The failed check result of a run that was stopped because of it. That run's exit counts as a crash.</summary>
     public HealthFacts? Unwell { get; init; }
 
-    /// <summary>The role that a run is being told, or for which data is being taken from the primary.</summary>
+    /// <summary>The role that is being applied to a run, or for which data is being copied from the primary.</summary>
     public string? Taking { get; init; }
 
-    /// <summary>The <see cref="RoleFacts.Mark"/> for which the next start has its data.</summary>
+    /// <summary>The <see cref="RoleFacts.Mark"/> for which data was already copied for the next start.</summary>
     public string? Followed { get; init; }
 
-    /// <summary>The run that somebody wants to start again.</summary>
+    /// <summary>The run for which an operator requested a restart.</summary>
     public long? Again { get; init; }
 
-    /// <summary>The run that could not take its new role, and is started anew with it.</summary>
+    /// <summary>A run that failed to change its role and is therefore restarted in the new role.</summary>
     public long? Unfit { get; init; }
 
     public Position? Position { get; init; }
@@ -108,13 +113,13 @@ public sealed record InstanceFacts(InstanceId Instance)
     /// <summary>The run whose version was verified, and the result.</summary>
     public HealthFacts? Verified { get; init; }
 
-    /// <summary>Whether its home may have data of people who have left the instance.</summary>
+    /// <summary>Whether the home may contain data of users who were removed from the instance.</summary>
     public bool HasFormerUsers { get; init; }
 
-    /// <summary>The run that deletes that data.</summary>
+    /// <summary>The run that is deleting the data of removed users.</summary>
     public long? Deleting { get; init; }
 
-    /// <summary>Why it could not; null while nothing went wrong.</summary>
+    /// <summary>The last failure to delete the data of removed users, or null.</summary>
     public StartTrouble? DeleteTrouble { get; init; }
 
     /// <summary>Whether its data may be frozen, so that the thaw hook must run before it serves.</summary>
@@ -125,17 +130,23 @@ public sealed record InstanceFacts(InstanceId Instance)
 
     public StartTrouble? ThawFailure { get; init; }
 
-    /// <summary>The last status that the agent gave.</summary>
+    /// <summary>The latest status that the agent computed.</summary>
     public LocalStatus? Status { get; init; }
 
     public DriverInstance? Current => Alive.Count == 0 ? null : Alive[^1];
 
     public bool IsIdle => Alive.Count == 0 && Starting is null;
 
-    /// <summary>Whether it has not run since the machine started, and has to each time. The driver knows the last run, and when that ended unless it was before.</summary>
+    /// <summary>
+    /// Whether the instance must run at each boot and has not run since this boot. The driver only has an exit time for runs that
+    /// exited during this boot.
+    /// </summary>
     public bool AwaitsBoot => Order is { Spec.EachBoot: true } && LastEnd is not { End: { EndedBootMs: > 0, Cause: not RunEndCause.NotStarted } };
 
-    /// <summary>Until when a run may go on, by the driver's last listing, by requests since then, and by earlier grants; on CLOCK_BOOTTIME.</summary>
+    /// <summary>
+    /// The latest time until which a run may continue, on CLOCK_BOOTTIME. Covers the driver's last listing, later requests and
+    /// earlier grants.
+    /// </summary>
     public long HeldUntilMs => Math.Max(Math.Max(LeaseAskedMs, Former?.EndBootMs ?? 0), Alive.Select(r => r.LeaseEndBootMs ?? 0).DefaultIfEmpty(0).Max());
 
     public bool HasEnded(long run) => Ended.Contains(run);
@@ -153,24 +164,29 @@ public sealed record InstanceFacts(InstanceId Instance)
         LastEnd = LastEnd is { } last && last.Run > run.Run ? last : run,
     };
 
-    /// <summary>Whether a run belongs to the present order, in any version.</summary>
+    /// <summary>Whether a run belongs to the current assignment, in any version.</summary>
     public bool IsOfOrder(DriverInstance run) => Order is { } order && order.Covers(run.Generation);
 
-    /// <summary>Whether a run is exactly what the order asks for.</summary>
+    /// <summary>Whether a run exactly matches the assignment.</summary>
     public bool Obeys(DriverInstance run) => Order is { } order && IsOfOrder(run) && run.SpecVersion == order.RunVersion && (run.Restart >= order.Restart || IsLeftAlone(order));
 
-    /// <summary>Whether something has changed that only a start reads. What was started before that was remembered counts as up to date.</summary>
+    /// <summary>
+    /// Whether configuration that is read only at start has changed. A run without a recorded hash counts as up to date.
+    /// </summary>
     public bool IsOutdated =>
         Configuration is { } configuration && Known.TryGetValue(Core.Configuration.Start, out var known) && configuration.Marks.GetValueOrDefault(Core.Configuration.Start) is { } mark && mark != known;
 
-    /// <summary>Whether the last restart was not meant for the present run. A later change of what it reads waits for another one.</summary>
+    /// <summary>
+    /// Whether the last restart skipped the current run. A later change of the run's inputs waits for the next restart.
+    /// </summary>
     private bool IsLeftAlone(Assignment order) => order.RestartsChanged && Known.GetValueOrDefault(Core.Configuration.OfRestart) == RestartMark(order);
 
     public static string RestartMark(Assignment order) => order.Restart.ToString(CultureInfo.InvariantCulture);
 }
 
-/// <summary>Home or scratch folder of an instance.</summary>
-/// <param name="LookAtMs">When to look at it again: a ready one before the next start after this, any other by itself.</param>
+/// <summary>The status of an instance's home or scratch folder.</summary>
+/// <param name="LookAtMs">When to check the folder again. A ready folder is checked only before the next start after this
+/// time.</param>
 public sealed record FolderFacts(FolderStage Stage, string Reason, int Failures, long LookAtMs)
 {
     public static readonly FolderFacts Unknown = new(FolderStage.Unknown, "", 0, 0);
@@ -185,7 +201,7 @@ public enum FolderStage
     DataLost,
 }
 
-/// <summary>The driver could not start it.</summary>
+/// <summary>A failed attempt, such as a start, and when to retry it.</summary>
 public sealed record StartTrouble(string Reason, int Failures, long RetryAtMs)
 {
     public StatusNote Note { get; init; }
@@ -194,7 +210,7 @@ public sealed record StartTrouble(string Reason, int Failures, long RetryAtMs)
 /// <summary>A lease that the leader granted to this node.</summary>
 public sealed record LeaseFacts(OrderMark Mark, long EndBootMs, long TtlMs)
 {
-    /// <summary>Whether enough of the lease is left to start: the next report must be able to renew it.</summary>
+    /// <summary>Whether enough of the lease remains for a start: the next report must be able to renew it.</summary>
     public bool IsFreshFor(OrderMark mark, long nowBootMs) => Mark == mark && EndBootMs - nowBootMs >= Math.Max(1, TtlMs / 3);
 }
 
@@ -214,6 +230,6 @@ public sealed record LocalStatus(long Generation, long SpecVersion, long Restart
 
     public StatusNote Note { get; init; }
 
-    /// <summary>Whether the cluster should hear of it at once. A changed detail of the same state can wait.</summary>
+    /// <summary>Whether the change must be reported immediately. A change of the detail alone can wait.</summary>
     public bool IsTurnFrom(LocalStatus? former) => former is null || this with { Detail = former.Detail, Note = former.Note } != former;
 }

@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>What is to be done next for one instance; at most one thing at a time.</summary>
+/// <summary>The next action for one instance. Only one is taken at a time.</summary>
 public enum LocalAction
 {
     None,
@@ -14,23 +14,24 @@ public enum LocalAction
     Stop,
     Verify,
 
-    /// <summary>Lets a run delete the data of people who have left the instance.</summary>
+    /// <summary>Has a run delete the data of users who were removed from the instance.</summary>
     DeleteFormerUsers,
 
     /// <summary>Runs the thaw hook on data that may be frozen.</summary>
     Thaw,
 
-    /// <summary>Lets a copy that does not run take its data from its primary.</summary>
+    /// <summary>Has a stopped replica copy its data from the primary.</summary>
     Follow,
 
-    /// <summary>Tells a run that it has another role, or another primary.</summary>
+    /// <summary>Notifies a run of a new role or a new primary.</summary>
     ChangeRole,
     CleanUp,
 }
 
-/// <param name="Run">For <see cref="LocalAction.Stop"/>.</param>
-/// <param name="State">Null where what was said last still holds.</param>
-/// <param name="WakeAtMs">When to look again though nothing happened; on CLOCK_BOOTTIME.</param>
+/// <summary>The next action for an instance, and the status to report.</summary>
+/// <param name="State">Null to keep the previous status.</param>
+/// <param name="WakeAtMs">When to evaluate again even without an event, on CLOCK_BOOTTIME.</param>
+/// <param name="Run">The run for <see cref="LocalAction.Stop"/>.</param>
 public sealed record LocalStep(LocalAction Action, InstanceState? State, string Detail, long? WakeAtMs = null, long Run = 0)
 {
     public static readonly LocalStep Wait = new(LocalAction.None, null, "");
@@ -48,19 +49,19 @@ public sealed record LocalStep(LocalAction Action, InstanceState? State, string 
 }
 
 /// <summary>
-/// Order against what really runs, for one instance. Nothing here takes time or has effects; the same
-/// facts give the same step.
+/// Compares an instance's assignment with its actual runs and derives the next step. This is a pure function: the same input
+/// gives the same step.
 /// </summary>
 public static class LocalDiff
 {
-    public const string FormerEnds = "the former run is ending first";
+    public const string FormerEnds = "stopping the previous run first";
 
-    /// <summary>An instance whose checks are all about the process is well when it has lasted for so long.</summary>
+    /// <summary>An instance that has only process checks is healthy after running for this long.</summary>
     private const int SettleMs = 500;
 
-    /// <param name="facts">Of the instance.</param>
-    /// <param name="version">Of the version that the order asks for.</param>
-    /// <param name="mark">How old the order is.</param>
+    /// <summary>Returns the next step for an instance.</summary>
+    /// <param name="version">Status of the version that the assignment requires.</param>
+    /// <param name="mark">Epoch and generation of the assignment.</param>
     /// <param name="nowMs">CLOCK_BOOTTIME.</param>
     public static LocalStep Of(InstanceFacts facts, VersionFacts version, OrderMark mark, long nowMs) => facts switch
     {
@@ -73,12 +74,21 @@ public static class LocalDiff
         _ => Bring(facts, facts.Order, version, mark, nowMs),
     };
 
-    /// <summary>It is not ours any more: it ends, and what it leaves is seen to.</summary>
-    private static LocalStep Leave(InstanceFacts facts) => facts.IsIdle
-        ? LocalStep.Wait.With(LocalAction.CleanUp)
-        : facts.Starting is null ? StopOldest(facts) : LocalStep.Wait;
+    /// <summary>The instance is no longer assigned to this node: stop its runs, then clean up.</summary>
+    private static LocalStep Leave(InstanceFacts facts)
+    {
+        if (facts.IsIdle)
+        {
+            return LocalStep.Wait.With(LocalAction.CleanUp);
+        }
 
-    /// <summary>Data that a job has brought for it becomes the home at once. If the instance is removed before it ever starts here, it is looked for where its home is.</summary>
+        return facts.Starting is null ? StopOldest(facts) : LocalStep.Wait;
+    }
+
+    /// <summary>
+    /// Data that a job delivered becomes the home even though the instance is stopped. If the instance is removed before it ever
+    /// starts here, its data is then found at the home's path.
+    /// </summary>
     private static LocalStep Halt(InstanceFacts facts) => facts.Alive.Count > 0 ? StopOldest(facts)
         : LocalStep.Say(InstanceState.Stopped, "").With(facts is { Order: { HomeJob: > 0, Spec.KeepsData: true }, Folder.Stage: FolderStage.Unknown } ? LocalAction.MakeFolder : LocalAction.None);
 
@@ -108,8 +118,13 @@ public static class LocalDiff
     {
         if (facts.Asked.Contains(run.Run))
         {
-            return run.Trouble.Length > 0 ? LocalStep.Say(InstanceState.Failed, run.Trouble)
-                : facts.Unwell?.Run == run.Run ? LocalStep.Say(InstanceState.Unhealthy, facts.Unwell.Detail)
+            if (run.Trouble.Length > 0)
+            {
+                return LocalStep.Say(InstanceState.Failed, run.Trouble);
+            }
+
+            return facts.Unwell?.Run == run.Run
+                ? LocalStep.Say(InstanceState.Unhealthy, facts.Unwell.Detail)
                 : LocalStep.Say(InstanceState.Starting, FormerEnds);
         }
 
@@ -126,7 +141,7 @@ public static class LocalDiff
 
         if (facts.IsOfOrder(run) && run.SpecVersion == facts.Order!.RunVersion && Configuration(facts) is { } missing)
         {
-            // It is to be restarted, and would not come back.
+            // A restart is due, but the run is kept because it could not start again.
             return missing.State is null ? missing : CannotRestart(Running(facts, run, nowMs), facts.Configuration!);
         }
 
@@ -135,7 +150,7 @@ public static class LocalDiff
             : Update(facts, run, version, nowMs);
     }
 
-    /// <summary>What is wrong with the configuration of a run that is well.</summary>
+    /// <summary>Adds configuration errors and warnings to the status of a healthy run.</summary>
     private static LocalStep Noted(InstanceFacts facts, LocalStep step) => facts switch
     {
         _ when step is not { State: InstanceState.Healthy, Detail: "" } => step,
@@ -153,7 +168,7 @@ public static class LocalDiff
         Note = configuration.ErrorCode == StatusNote.None ? StatusNote.CannotRestart : configuration.ErrorCode,
     };
 
-    /// <summary>The new version is made ready while the old one goes on.</summary>
+    /// <summary>Installs the new version while the old one keeps running.</summary>
     private static LocalStep Update(InstanceFacts facts, DriverInstance run, VersionFacts version, long nowMs)
     {
         var asked = facts.Order!.RunVersion;
@@ -163,11 +178,11 @@ public static class LocalDiff
         var note = hasFailedForGood && making.Note == StatusNote.None ? StatusNote.GivenUp : making.Note;
         var detail = making.State == InstanceState.Failed
             ? $"version {asked} {(hasFailedForGood ? StatusNotes.GivenUp : "cannot be made ready")}, version {run.SpecVersion} goes on: {making.Detail}"
-            : $"version {asked} is being made ready{(making.Detail.Length > 0 ? $": {making.Detail}" : "")}";
+            : $"version {asked} is being installed{(making.Detail.Length > 0 ? $": {making.Detail}" : "")}";
         return running with { Action = running.Action == LocalAction.Stop ? LocalAction.Stop : making.Action, Detail = detail, Note = note, WakeAtMs = Earlier(running.WakeAtMs, making.WakeAtMs) };
     }
 
-    /// <summary>A run that is well, but has data of people who have left, does not serve yet.</summary>
+    /// <summary>A healthy run does not serve until the data of removed users is deleted.</summary>
     private static LocalStep Running(InstanceFacts facts, DriverInstance run, long nowMs) => Present(facts, run, nowMs) is var step && (step.State != InstanceState.Healthy || !facts.HasFormerUsers) ? AfterThaw(facts, run, step, nowMs)
         : facts.DeleteTrouble is { } trouble && nowMs < trouble.RetryAtMs ? LocalStep.Say(InstanceState.Unhealthy, $"{StatusNotes.HasFormerUsers}{trouble.Reason}", trouble.RetryAtMs) with { Note = StatusNote.RemovedUsersRemain }
         : LocalStep.Say(InstanceState.Starting, StatusNote.DeletingRemovedUsers).With(facts.Deleting == run.Run ? LocalAction.None : LocalAction.DeleteFormerUsers);
@@ -214,13 +229,19 @@ public static class LocalDiff
             return LocalStep.Say(facts.Recorded!.State, facts.Recorded.Detail) with { Note = facts.Recorded.Note };
         }
 
+        if (facts.Order.Spec.IsProbed)
+        {
+            return LocalStep.Say(InstanceState.Starting, ChecksAwaited(facts));
+        }
+
         var settledAt = run.StartedBootMs + SettleMs;
-        return facts.Order.Spec.IsProbed
-            ? LocalStep.Say(InstanceState.Starting, ChecksAwaited(facts))
-            : nowMs >= settledAt ? LocalStep.Say(InstanceState.Healthy, "") : LocalStep.Say(InstanceState.Starting, LastFailure(facts), settledAt);
+        return nowMs >= settledAt ? LocalStep.Say(InstanceState.Healthy, "") : LocalStep.Say(InstanceState.Starting, LastFailure(facts), settledAt);
     }
 
-    /// <summary>A version that did not pass is called unhealthy, so that nothing is routed to it, but is not restarted: it would be the same again.</summary>
+    /// <summary>
+    /// A version that fails verification is reported as unhealthy, so that it gets no traffic. It is not restarted, because the
+    /// result would be the same.
+    /// </summary>
     private static LocalStep Verified(InstanceFacts facts, DriverInstance run) => facts switch
     {
         { Verified: { } result } when result.Run == run.Run => result.Healthy
@@ -230,17 +251,20 @@ public static class LocalDiff
         _ => LocalStep.Say(InstanceState.Healthy, "its version is being verified").With(facts.Verifying == run.Run || facts.Configuration is null ? LocalAction.None : LocalAction.Verify),
     };
 
-    /// <summary>So many failures in a row as its checks allow are as good as a crash.</summary>
+    /// <summary>Reaching the failure threshold of the checks is treated like a crash.</summary>
     private static LocalStep Checked(RestartPolicy policy, HealthFacts health) => health.Healthy
         ? LocalStep.Say(InstanceState.Healthy, health.Detail) with { Note = health.Note }
         : LocalStep.Say(InstanceState.Unhealthy, health.Detail) with { Action = policy.Unhealthy ? LocalAction.Stop : LocalAction.None, Run = health.Run };
 
-    /// <summary>A run that was found again is as it was, until its checks have spoken.</summary>
+    /// <summary>An adopted run keeps its recorded status until its checks have a result.</summary>
     private static bool WasSaid(InstanceFacts facts, DriverInstance run) =>
         facts.Found == run.Run && facts.Order!.Spec.IsProbed && facts.Recorded is { State: InstanceState.Healthy or InstanceState.Unhealthy } recorded
         && recorded.SpecVersion == run.SpecVersion && (recorded.Restart == run.Restart || (recorded.Restart == facts.Order.Restart && facts.Obeys(run)));
 
-    /// <summary>Nothing of it runs: what is missing comes first, then the pauses, then the lease, then another look at the folder, then the start.</summary>
+    /// <summary>
+    /// Nothing is running. Waits in this order: missing prerequisites, backoff, lease, a new check of the folder. Then starts the
+    /// instance.
+    /// </summary>
     private static LocalStep Bring(InstanceFacts facts, Assignment order, VersionFacts version, OrderMark mark, long nowMs)
     {
         if (IsDone(facts))
@@ -265,15 +289,19 @@ public static class LocalDiff
         return step is { State: not null, Detail: "" } ? step with { Detail = LastFailure(facts), Note = facts.Trouble?.Note ?? StatusNote.None } : step;
     }
 
-    /// <summary>It was to run once, and has. What the driver does not know any more is in the cluster's record.</summary>
+    /// <summary>
+    /// Whether a run-once instance has completed. Falls back to the cluster's record if the driver no longer knows the run.
+    /// </summary>
     public static bool IsDone(InstanceFacts facts) => facts.Order is { } order && RunOnce.IsOf(order.Spec) && facts is { IsIdle: true, AwaitsBoot: false }
         && (facts.LastEnd is { End.Cause: RunEndCause.Exited } last && facts.Obeys(last) ? last.End!.ExitCode == 0 : RunOnce.IsDone(order, facts.Recorded));
 
-    /// <summary>It was to run once, and has failed as often as it may. What this daemon has not seen is in the cluster's record.</summary>
+    /// <summary>
+    /// Whether a run-once instance has used up its retries. The cluster's record covers failures that this daemon has not seen.
+    /// </summary>
     private static bool HasGivenUp(InstanceFacts facts, Assignment order) => order.Spec.Restart.Retries is { } retries && RunOnce.IsOf(order.Spec) && facts is { IsIdle: true, AwaitsBoot: false }
         && (facts.Crashes.Failures > retries || RunOnce.HasGivenUp(order, facts.Recorded));
 
-    /// <summary>While a folder waits, for room or for the data that somebody brings there, the version is made ready.</summary>
+    /// <summary>Installs the version while the folder is waiting for free space or for incoming data.</summary>
     private static LocalStep? Ahead(InstanceFacts facts, VersionFacts version, long nowMs) =>
         facts.Folder is { Stage: FolderStage.Failed, LookAtMs: var lookAtMs } && nowMs < lookAtMs && version.Stage is not (VersionStage.Ready or VersionStage.Failed) && Configuration(facts) is null
             && Make(version, nowMs) is var making ? making with { WakeAtMs = Earlier(making.WakeAtMs, lookAtMs) } : null;
@@ -287,7 +315,7 @@ public static class LocalDiff
         _ => LocalStep.Wait.With(LocalAction.MakeFolder),
     };
 
-    /// <summary>Another configuration is an event, so there is no time at which to look again.</summary>
+    /// <summary>No wake-up time is needed, because a new configuration arrives as an event.</summary>
     private static LocalStep? Configuration(InstanceFacts facts) => facts.Configuration switch
     {
         null => LocalStep.Wait,
@@ -317,12 +345,12 @@ public static class LocalDiff
         return facts.Trouble is { } trouble && nowMs < trouble.RetryAtMs ? LocalStep.Say(InstanceState.Failed, trouble.Reason, trouble.RetryAtMs) with { Note = trouble.Note } : null;
     }
 
-    /// <summary>What a leased instance waits for before it can start, or become the primary; null for nothing.</summary>
+    /// <summary>Returns a waiting step if a leased instance cannot start or become the primary yet, and otherwise null.</summary>
     public static LocalStep? Lease(InstanceFacts facts, Assignment order, OrderMark mark, long nowMs)
     {
         if (order.IsLeased && facts.Former is { } former && nowMs < former.EndBootMs)
         {
-            return LocalStep.Say(InstanceState.Pending, "waits until the lease that this node held before it lost its data has ended for certain", former.EndBootMs);
+            return LocalStep.Say(InstanceState.Pending, "waits for the expiry of the lease that this node held before it lost its data", former.EndBootMs);
         }
 
         if (!order.IsLeased || facts.Lease?.IsFreshFor(mark, nowMs) == true)
@@ -331,11 +359,14 @@ public static class LocalDiff
         }
 
         return facts.LastEnd is { End.Cause: RunEndCause.Fenced } last && facts.IsOfOrder(last)
-            ? LocalStep.Say(InstanceState.Fenced, "its lease ended and it was killed; it starts again when the leader grants a new one")
+            ? LocalStep.Say(InstanceState.Fenced, "its lease expired and it was killed; it starts again when the leader grants a new one")
             : LocalStep.Say(InstanceState.Pending, "waits for the leader to grant its lease");
     }
 
-    /// <summary>Why it is started again; empty when it did not fail before. Whoever looks while it starts reads what its last try came to.</summary>
+    /// <summary>
+    /// Describes the previous failure, so that the status of a restarting instance shows why it restarts. Empty if there was
+    /// none.
+    /// </summary>
     private static string LastFailure(InstanceFacts facts) => facts switch
     {
         { Trouble: { } trouble } => $"the last start failed: {trouble.Reason}",
@@ -343,7 +374,7 @@ public static class LocalDiff
         _ => "",
     };
 
-    /// <summary>Checks that fail for the same reason as in the last run are said once.</summary>
+    /// <summary>The check error is not repeated if the last run failed with the same error.</summary>
     private static string ChecksAwaited(InstanceFacts facts)
     {
         var (failure, problem) = (LastFailure(facts), facts.CheckProblem);
@@ -352,20 +383,29 @@ public static class LocalDiff
             : $"{(failure.Length > 0 ? $"{failure}; " : "")}its checks have not passed yet{(problem.Length > 0 ? $": {problem}" : "")}";
     }
 
-    /// <summary>The same words at each crash of the same kind, so that a loop is said once.</summary>
-    public static string EndText(InstanceFacts facts) => facts is { Unwell: { } unwell, LastEnd: { End.Cause: RunEndCause.Stopped } last } && unwell.Run == last.Run
-        ? $"its checks failed, so it was stopped: {unwell.Detail}"
-        : facts.LastEnd?.End is not { } end
-        ? "it crashed again and again before this daemon started"
-        : end switch
+    /// <summary>Describes how the last run exited. The text is the same for each crash of the same kind, so that a crash loop is reported once.</summary>
+    public static string EndText(InstanceFacts facts)
+    {
+        if (facts is { Unwell: { } unwell, LastEnd: { End.Cause: RunEndCause.Stopped } last } && unwell.Run == last.Run)
         {
-            { Cause: RunEndCause.OutOfMemory } => "it was killed for want of memory",
-            { Cause: RunEndCause.Fenced } => "its lease ended, so it was killed",
-            { Cause: RunEndCause.Lost } => "it ended with what ran it; its exit code is not known",
-            { Signal: > 0 } => string.Create(CultureInfo.InvariantCulture, $"it was ended by signal {end.Signal}"),
-            { ExitCode: { } code } => string.Create(CultureInfo.InvariantCulture, $"it ended by itself with exit code {code}"),
-            _ => "it ended by itself; its exit code is not known",
+            return $"its checks failed, so it was stopped: {unwell.Detail}";
+        }
+
+        if (facts.LastEnd?.End is not { } end)
+        {
+            return "it crashed repeatedly before this daemon started";
+        }
+
+        return end switch
+        {
+            { Cause: RunEndCause.OutOfMemory } => "it ran out of memory and was killed",
+            { Cause: RunEndCause.Fenced } => "its lease expired, so it was killed",
+            { Cause: RunEndCause.Lost } => "it exited together with its supervisor; its exit code is unknown",
+            { Signal: > 0 } => string.Create(CultureInfo.InvariantCulture, $"it was killed by signal {end.Signal}"),
+            { ExitCode: { } code } => string.Create(CultureInfo.InvariantCulture, $"it exited with code {code}"),
+            _ => "it exited; its exit code is unknown",
         };
+    }
 
     private static long? Earlier(long? one, long? other) => one is { } a && other is { } b ? Math.Min(a, b) : one ?? other;
 }

@@ -3,18 +3,18 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// The steps of an instance when its machine shuts down. It is reported as unhealthy first, so that routes leave it out, and stopped once the cluster
-/// has recorded that. Nothing is started.
+/// The steps of an instance during a machine shutdown. The instance is first reported as unhealthy, so that routes exclude it,
+/// and is stopped once the cluster has recorded that. Nothing is started.
 /// </summary>
 public static class MachineEnd
 {
-    public const string Reason = "its machine goes down";
+    public const string Reason = "its machine is shutting down";
 
     /// <summary>Everything is stopped after this time, even without an answer from the cluster.</summary>
     public const int PatienceMs = 3_000;
 
-    /// <param name="facts">Of the instance.</param>
-    /// <param name="stopsAtMs">When to stop it whatever the cluster has recorded, on CLOCK_BOOTTIME.</param>
+    /// <summary>Returns the next shutdown step for an instance.</summary>
+    /// <param name="stopsAtMs">When to stop the instance regardless of the cluster's record, on CLOCK_BOOTTIME.</param>
     /// <param name="nowMs">CLOCK_BOOTTIME.</param>
     public static LocalStep StepOf(InstanceFacts facts, long stopsAtMs, long nowMs)
     {

@@ -4,37 +4,38 @@ using Pryv.Consensus;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Decides which state this node may take its orders from. A state can be older than one that was obeyed: the node lost its data and catches up, or
-/// the cluster was recovered from a survivor that knew less. Such a state must not stop what runs, nor make a home a second time.
+/// Decides whether this node may act on the assignments of a state. A state can be older than one that was already accepted: the
+/// node lost its data and is catching up, or the cluster was recovered from a survivor that was behind. Such a state must not
+/// stop running instances or create a home a second time.
 /// </summary>
 public static class OrderGate
 {
-    /// <summary>Why the orders are not obeyed yet; null when they are.</summary>
-    /// <param name="orders">The orders of the state that is applied here now.</param>
-    /// <param name="through">The newest order that was obeyed.</param>
-    /// <param name="confirmed">The epoch of the leader that last answered, and what it had applied; null when none did.</param>
+    /// <summary>Returns the reason why the assignments cannot be accepted yet, or null if they can.</summary>
+    /// <param name="orders">The assignments in the currently applied state.</param>
+    /// <param name="through">The newest assignment accepted so far.</param>
+    /// <param name="confirmed">Epoch and applied index of the leader that replied last, or null if none has.</param>
     public static string? Refusal(Orders orders, OrderMark through, (Epoch Epoch, LogIndex Applied)? confirmed)
     {
         if (!orders.Known)
         {
-            return "the state that is applied here does not know this node yet; it is still catching up";
+            return "the local state does not include this node yet; it is still catching up";
         }
 
         if (orders.Epoch < through.Epoch)
         {
             return string.Create(
-                CultureInfo.InvariantCulture, $"the state here is of epoch {orders.Epoch.Value}, orders of epoch {through.Epoch.Value} were obeyed already");
+                CultureInfo.InvariantCulture, $"the local state is from epoch {orders.Epoch.Value}, but assignments of epoch {through.Epoch.Value} were already accepted");
         }
 
         if (orders.Epoch > through.Epoch)
         {
             return confirmed is { } said && said.Epoch == orders.Epoch && orders.Applied >= said.Applied
                 ? null
-                : string.Create(CultureInfo.InvariantCulture, $"no order of epoch {orders.Epoch.Value} was obeyed here yet, and its leader has not said how far its orders go");
+                : string.Create(CultureInfo.InvariantCulture, $"no assignment of epoch {orders.Epoch.Value} was accepted yet, and its leader has not confirmed that the local state is current");
         }
 
         return orders.Applied.Value < through.Generation
-            ? string.Create(CultureInfo.InvariantCulture, $"the state here is at index {orders.Applied.Value}, an order of index {through.Generation} was obeyed already")
+            ? string.Create(CultureInfo.InvariantCulture, $"the local state is at index {orders.Applied.Value}, but an assignment of index {through.Generation} was already accepted")
             : null;
     }
 }

@@ -6,11 +6,12 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>What this node should run, according to its own copy of the state at one index.</summary>
-/// <param name="Known">Whether that state knows the node. If not, the node is still catching up, and the state says nothing about its orders.</param>
-/// <param name="Mine">The assignments of this node. An instance with parts has one for each of them.</param>
-/// <param name="Recorded">The statuses that are recorded for them under the present generation.</param>
-/// <param name="LongestLeaseMs">How long, on any clock, an earlier lease of this node can still be valid.</param>
+/// <summary>The assignments of this node, according to its local state at one log index.</summary>
+/// <param name="Known">Whether that state includes the node. If not, the node is still catching up and its assignments are
+/// unknown.</param>
+/// <param name="Mine">The assignments. An instance with parts has one per part.</param>
+/// <param name="Recorded">Their recorded statuses under the current generation.</param>
+/// <param name="LongestLeaseMs">Maximum time, on any clock, for which an earlier lease of this node can remain valid.</param>
 public sealed record Orders(
     Epoch Epoch,
     LogIndex Applied,
@@ -39,13 +40,13 @@ public sealed record Orders(
         };
     }
 
-    /// <summary>All that its node runs for an instance.</summary>
+    /// <summary>Expands an instance's assignment into one per part, plus one for the release hook.</summary>
     public static IEnumerable<Assignment> ProgramsOf(Assignment order) => ReleaseOrder.Of(order) is { } release ? PartOrders.Of(order).Append(release) : PartOrders.Of(order);
 
-    /// <summary>Of a node that was taken out of the cluster: nothing runs there any more, whatever its own copy of the state says.</summary>
+    /// <summary>The empty assignments of a node that was removed from the cluster. They override its local state.</summary>
     public static Orders OfRemoved(Epoch epoch, LogIndex applied) => None with { Epoch = epoch, Applied = applied, Known = true };
 
-    /// <summary>Whether both have the same orders and records. Changes elsewhere in the state do not matter.</summary>
+    /// <summary>Whether both have the same assignments and recorded statuses. Other changes of the state are ignored.</summary>
     public bool SaysTheSameAs(Orders other) =>
         Epoch == other.Epoch && Known == other.Known && Unverified.SetEquals(other.Unverified)
         && Mine.Count == other.Mine.Count && Mine.Values.Zip(other.Mine.Values).All(pair => ReferenceEquals(pair.First, pair.Second))

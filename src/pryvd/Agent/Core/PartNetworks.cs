@@ -4,8 +4,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// The network that the containers of an instance share. Each is found there by the name of its part. A program has the node's network; containers reach it
-/// under its name, too.
+/// The network that the containers of an instance share. Each container is reachable by the name of its part. A part that is not
+/// a container uses the node's network, and containers reach it by name as well.
 /// </summary>
 internal static class PartNetworks
 {
@@ -14,10 +14,10 @@ internal static class PartNetworks
     private const string Loopback = "127.0.0.1";
     private const string Loopbacks = "127.";
 
-    /// <summary>Whether it is a container with another network than that of its node.</summary>
+    /// <summary>Whether the part is a container that does not use the node's network.</summary>
     public static bool IsApart(Assignment order) => order.Whole is not null && IsApart(order.Spec);
 
-    /// <summary>Null for the network of the node.</summary>
+    /// <summary>Returns null if the part uses the node's network.</summary>
     public static ContainerNetwork? Of(Assignment order, AgentSelf self) => !IsApart(order) ? null : new ContainerNetwork(
         order.Spec.Network,
         [.. order.Whole!.Spec.PartPrograms.Where(program => IsApart(program.Part) && program.Part.Network.Length == 0).Select(program => program.Name), .. order.IsRelease ? [order.Instance.Part] : Array.Empty<string>()],
@@ -33,21 +33,33 @@ internal static class PartNetworks
         Range = order.Whole.Spec.Parts.FirstOrDefault(part => part.Address.Length > 0) is { } one ? PartRange.Of(one.Address)!.Network : "",
     };
 
-    /// <summary>The number at which the part reaches a port of its instance: of a container in its own network the one inside, else the node's.</summary>
+    /// <summary>
+    /// Returns the port number that a part uses for a port of its instance: the container port in an isolated network, and
+    /// otherwise the host port.
+    /// </summary>
     public static int PortFor(Assignment order, string name, int number) =>
         IsApart(order) && order.Spec.Ports.FirstOrDefault(port => port.Name == name)?.Inside is { } inside ? inside : number;
 
     private static bool IsApart(ComponentSpec part) => part is { Image: not null, Network: not PartNetwork.Node };
 
-    /// <summary>Ports belong to whoever has the network.</summary>
+    /// <summary>A port is published by the part that owns the network.</summary>
     private static string OwnerOf(Assignment order, PortSpec port) =>
         order.Whole!.Spec.Parts.First(part => part.Name == port.Part) is { Network: { Length: > 0 } other } ? other : port.Part;
 
-    /// <summary>Programs listen at the address that PRYVD_BIND says, which a container reaches unless it is a loopback address or of IPv6.</summary>
+    /// <summary>
+    /// Parts on the host listen on PRYVD_BIND. Containers can reach that address unless it is a loopback or IPv6 address.
+    /// </summary>
     private static string NodeOf(AgentSelf self) =>
         self.Bind.StartsWith(Loopbacks, StringComparison.Ordinal) || self.Bind.Contains(':', StringComparison.Ordinal) ? "" : self.Bind;
 
-    /// <summary>Several nodes of a trial cluster share one machine, each with a loopback address of its own.</summary>
-    private static string[] HostsOf(PortSpec port, AgentSelf self) =>
-        self.Bind.StartsWith(Loopbacks, StringComparison.Ordinal) ? [self.Bind] : port.IsLocal ? [Loopback] : port.Address.Split(',');
+    /// <summary>The nodes of a development cluster share one machine, each with its own loopback address.</summary>
+    private static string[] HostsOf(PortSpec port, AgentSelf self)
+    {
+        if (self.Bind.StartsWith(Loopbacks, StringComparison.Ordinal))
+        {
+            return [self.Bind];
+        }
+
+        return port.IsLocal ? [Loopback] : port.Address.Split(',');
+    }
 }

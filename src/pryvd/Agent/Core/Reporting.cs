@@ -5,42 +5,60 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>When to report, and which report is under way. One at a time: what turns meanwhile goes with the next, right after its answer.</summary>
-/// <param name="Sequence">Of the last one that was sent.</param>
-/// <param name="SentAtMs">When it was sent, on CLOCK_BOOTTIME: leases count from there.</param>
-/// <param name="NextAtMs">When the next one is due.</param>
-/// <param name="IntervalMs">What the leader said last.</param>
+/// <summary>
+/// Schedules the reports to the leader. Only one is in flight at a time; changes in the meantime are sent right after its reply.
+/// </summary>
+/// <param name="Sequence">Number of the last report sent.</param>
+/// <param name="SentAtMs">When the last report was sent, on CLOCK_BOOTTIME. Leases are counted from this time.</param>
+/// <param name="NextAtMs">When the next report is due.</param>
+/// <param name="IntervalMs">The interval that the leader last specified.</param>
 public sealed record Reporting(long Sequence, bool IsUnderWay, long SentAtMs, long NextAtMs, int IntervalMs, bool IsUrgent, bool IsStopping, bool IsMachineEnding = false)
 {
     public static readonly Reporting New = new(0, false, 0, 0, 1_000, true, false);
 
-    /// <summary>Most statuses in one report; the others go with the next.</summary>
+    /// <summary>Maximum number of statuses per report. The rest go into the next report.</summary>
     public const int MostStatuses = 500;
 
     private const int LeastIntervalMs = 50;
     private const int MostIntervalMs = 60_000;
 
-    /// <summary>Reports are this far apart, however much turns.</summary>
+    /// <summary>Minimum time between reports, even urgent ones.</summary>
     private const int LeastGapMs = 20;
 
     private const int LeastPatienceMs = 500;
     private const int MostPatienceMs = 3_000;
 
-    /// <summary>Of the list of homes that the leader has, as it said last.</summary>
+    /// <summary>Hash of the list of homes that the leader has, according to its last reply.</summary>
     private long HomesTold { get; init; }
 
-    /// <summary>A report that no leader takes for so long is given up; the next one counts its leases from a later moment.</summary>
+    /// <summary>
+    /// A report that no leader accepts within this time is abandoned, so that the next report's leases are counted from a later
+    /// time.
+    /// </summary>
     public int PatienceMs => Math.Clamp(2 * IntervalMs, LeastPatienceMs, MostPatienceMs);
 
-    public long DueAtMs => IsUnderWay ? long.MaxValue : IsUrgent ? Math.Min(NextAtMs, SentAtMs + LeastGapMs) : NextAtMs;
+    public long DueAtMs
+    {
+        get
+        {
+            if (IsUnderWay)
+            {
+                return long.MaxValue;
+            }
+
+            return IsUrgent ? Math.Min(NextAtMs, SentAtMs + LeastGapMs) : NextAtMs;
+        }
+    }
 
     public Reporting Sent(long nowMs) => this with
     {
         Sequence = Sequence + 1, IsUnderWay = true, SentAtMs = nowMs, NextAtMs = nowMs + IntervalMs, IsUrgent = false,
     };
 
-    /// <param name="intervalMs">Until the next report, as the leader says.</param>
-    /// <param name="homesTold">The mark of the list of homes that it has. A new leader has none and waits for it before it plans: it is told at once.</param>
+    /// <summary>Applies the leader's reply.</summary>
+    /// <param name="intervalMs">Time until the next report, as specified by the leader.</param>
+    /// <param name="homesTold">Hash of the leader's list of this node's homes. A new leader has none and cannot plan without it,
+    /// so the next report is sent immediately.</param>
     public Reporting Answered(int intervalMs, long homesTold) => this with
     {
         IsUnderWay = false,
@@ -53,12 +71,9 @@ public sealed record Reporting(long Sequence, bool IsUnderWay, long SentAtMs, lo
     /// <param name="nowMs">CLOCK_BOOTTIME.</param>
     public Reporting Failed(long nowMs) => this with { IsUnderWay = false, NextAtMs = nowMs + Math.Min(IntervalMs, LeastPatienceMs) };
 
-    /// <summary>The report as of now.</summary>
-    /// <param name="self">Whose it is.</param>
-    /// <param name="measure">Of the machine.</param>
-    /// <param name="applied">Index of the orders that are obeyed.</param>
-    /// <param name="isListed">What runs is known, so that the ends of leases can be told.</param>
-    /// <param name="all">All instances.</param>
+    /// <summary>Builds the report from the current state.</summary>
+    /// <param name="applied">Log index of the accepted assignments.</param>
+    /// <param name="isListed">Whether the runs have been listed, so that lease expiries can be reported.</param>
     public AgentReport Message(AgentSelf self, NodeMeasure measure, Orders orders, bool isListed, IEnumerable<InstanceFacts> all)
     {
         var report = new AgentReport
@@ -83,13 +98,16 @@ public sealed record Reporting(long Sequence, bool IsUnderWay, long SentAtMs, lo
     }
 
     /// <summary>
-    /// What still runs is held until it has ended: it may take its time to stop, and is not given away meanwhile. What is to run may start at
-    /// any time, but on a machine that goes down.
+    /// A running instance keeps its lease until it has exited, so that it is not reassigned during a slow stop. A wanted instance
+    /// also claims its lease, because it may start at any time, unless the machine is shutting down.
     /// </summary>
     private bool IsClaimed(InstanceFacts facts, bool isListed) => facts.Order is { IsLeased: true } order
         && ((order.Wanted && !(IsMachineEnding && isListed)) || !facts.IsIdle || facts.Former?.EndBootMs > SentAtMs);
 
-    /// <summary>Where nothing is recorded, everybody takes for granted that it is pending, and that nothing of it runs. A run of a former order may.</summary>
+    /// <summary>
+    /// Without a record, the cluster assumes that the instance is pending and not running. A run of a previous assignment may
+    /// contradict that.
+    /// </summary>
     private static bool IsNews(InstanceFacts facts) => facts.Status is { } status && (facts.Recorded is { } recorded
         ? status.State != recorded.State || status.Detail != recorded.Detail || status.SpecVersion != recorded.SpecVersion
             || status.Note != recorded.ReportedNote || status.Restart != recorded.Restart || (status.HomeMade && !facts.Order!.HomeMade)
@@ -143,7 +161,7 @@ public sealed record Reporting(long Sequence, bool IsUnderWay, long SentAtMs, lo
         return claim;
     }
 
-    /// <summary>The state as records write it: crash_loop.</summary>
+    /// <summary>Formats a state as it appears in records, for example crash_loop.</summary>
     private static string Words(InstanceState state)
     {
         var text = new StringBuilder();

@@ -3,10 +3,15 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>What the role of a copy asks for: data from the primary before it starts, and a hook or another start when its role has changed.</summary>
+/// <summary>
+/// Derives the steps that a replica's role requires: copying data from the primary before a start, and a hook or a restart after
+/// a role change.
+/// </summary>
 internal static class RoleDiff
 {
-    /// <summary>The step of a run that does what it shall, but perhaps in another role; null when it has the right one.</summary>
+    /// <summary>
+    /// Returns the step for a run that is up to date except possibly for its role. Null if the role is correct.
+    /// </summary>
     public static LocalStep? Of(InstanceFacts facts, DriverInstance run, OrderMark mark, long nowMs)
     {
         if (facts.Order!.Role == InstanceRole.Alone)
@@ -16,7 +21,7 @@ internal static class RoleDiff
 
         if (facts.Configuration is not { Role: { } role })
         {
-            // How it did in its former role says nothing about the present one.
+            // The run's health in its previous role says nothing about the new role.
             return facts.Recorded is { } said && said.SpecVersion == run.SpecVersion ? LocalStep.Say(said.State, said.Detail) : LocalStep.Wait;
         }
 
@@ -34,11 +39,14 @@ internal static class RoleDiff
 
         var hook = role.Role == InstanceRole.Primary ? HookNames.Promote : HookNames.Follow;
         return !RoleFacts.IsFollowing(known) || facts.Unfit == run.Run || !facts.Order.Spec.Hooks.ContainsKey(hook)
-            ? LocalStep.Say(InstanceState.Starting, $"starts anew, and {what}") with { Action = LocalAction.Stop, Run = run.Run }
+            ? LocalStep.Say(InstanceState.Starting, $"restarts and {what}") with { Action = LocalAction.Stop, Run = run.Run }
             : LocalDiff.Lease(facts, facts.Order, mark, nowMs) ?? LocalStep.Say(InstanceState.Starting, what).With(LocalAction.ChangeRole);
     }
 
-    /// <summary>What a follower needs before it starts; null for nothing. Without a primary it starts with what it copied before, so that it can become one.</summary>
+    /// <summary>
+    /// Returns the step that a follower needs before it starts, or null. Without a primary, it starts with the data that it
+    /// copied earlier, so that it can be promoted.
+    /// </summary>
     public static LocalStep? BeforeStart(InstanceFacts facts)
     {
         if (facts.Order!.Role != InstanceRole.Follower || facts.Configuration?.Role is not { } role)
@@ -54,6 +62,6 @@ internal static class RoleDiff
         }
 
         return facts.Followed == role.Mark || facts.Order.Spec is not { Image: null, Hooks: var hooks } || !hooks.ContainsKey(HookNames.Follow) ? null
-            : LocalStep.Say(InstanceState.Preparing, $"takes its data from {primary.Instance}").With(facts.Taking == role.Mark ? LocalAction.None : LocalAction.Follow);
+            : LocalStep.Say(InstanceState.Preparing, $"copies its data from {primary.Instance}").With(facts.Taking == role.Mark ? LocalAction.None : LocalAction.Follow);
     }
 }

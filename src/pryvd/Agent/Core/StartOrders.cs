@@ -5,18 +5,16 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>Makes complete start orders and environments from assignments.</summary>
+/// <summary>Builds start requests and environments from assignments.</summary>
 public static class StartOrders
 {
     private const string SearchPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-    /// <param name="assignment">The order.</param>
-    /// <param name="self">This node.</param>
-    /// <param name="epoch">Of the order.</param>
-    /// <param name="configuration">Of the order.</param>
-    /// <param name="run">A number higher than all earlier ones.</param>
-    /// <param name="leaseEndBootMs">For leased instances.</param>
-    /// <returns>The order. Its program may still be relative: to the artifact, or a name to find on the search path.</returns>
+    /// <summary>Builds the start request for a run.</summary>
+    /// <param name="run">A run number higher than all earlier ones.</param>
+    /// <param name="leaseEndBootMs">The lease expiry, for leased instances.</param>
+    /// <returns>The request. Its executable may still be relative to the artifact, or a name to look up on the search
+    /// path.</returns>
     public static StartOrder Of(Assignment assignment, AgentSelf self, Epoch epoch, Configuration configuration, long run, long? leaseEndBootMs)
     {
         var spec = assignment.Spec;
@@ -45,7 +43,7 @@ public static class StartOrders
         };
     }
 
-    /// <summary>For messages about the instance.</summary>
+    /// <summary>Creates the redactor for messages about the instance.</summary>
     public static Wording WordingOf(Assignment assignment, AgentSelf self, Epoch epoch, Configuration configuration) =>
         Wording.Of(assignment.Spec, EnvironmentOf(assignment, self, epoch, configuration), configuration);
 
@@ -64,8 +62,18 @@ public static class StartOrders
 
     private static Dictionary<string, IReadOnlyList<string>> SettingsOf(ComponentSpec spec, Func<string, string> fill) => spec.Container.ToDictionary(
         setting => setting.Key,
-        setting => (IReadOnlyList<string>)[.. setting.Value.Select(text => setting.Key == ContainerSettings.Shares ? ShareText.Filled(text, fill) : ContainerSettings.MayName(setting.Key, text) ? fill(text) : text)],
+        setting => (IReadOnlyList<string>)[.. setting.Value.Select(text => InterpolateSetting(setting.Key, text, fill))],
         StringComparer.Ordinal);
+
+    private static string InterpolateSetting(string key, string text, Func<string, string> interpolate)
+    {
+        if (key == ContainerSettings.Shares)
+        {
+            return ShareText.Filled(text, interpolate);
+        }
+
+        return ContainerSettings.MayName(key, text) ? interpolate(text) : text;
+    }
 
     /// <summary>The whole environment of an instance, its hooks and its command checks.</summary>
     public static SortedDictionary<string, string> EnvironmentOf(Assignment assignment, AgentSelf self, Epoch epoch, Configuration configuration)
@@ -128,7 +136,7 @@ public static class StartOrders
         }
     }
 
-    /// <summary>Only what the cluster says: the image has its own search path, user and language.</summary>
+    /// <summary>Keeps only pryvd's own variables, because the image has its own search path, user and locale.</summary>
     private static SortedDictionary<string, string> InContainer(SortedDictionary<string, string> all, ImageSpec image) =>
         new(all.Where(v => v.Key.StartsWith(InstanceVariables.Prefix, StringComparison.Ordinal) && !InstanceVariables.OfMachine.Contains(v.Key)).ToDictionary(), StringComparer.Ordinal)
         {
@@ -139,7 +147,10 @@ public static class StartOrders
     public static SortedDictionary<string, string> EnvironmentOfPrepare(VersionKey key, ComponentSpec spec, AgentSelf self, Configuration configuration) =>
         WithOwn(EnvironmentOf(key, spec, self), spec, configuration);
 
-    /// <summary>Replaces each <c>${NAME}</c> in a word by the value in the environment, or of a variable of the cluster. Unknown names stay as they are.</summary>
+    /// <summary>
+    /// Replaces each <c>${NAME}</c> with the value of the environment variable or cluster variable. Unknown names are left
+    /// unchanged.
+    /// </summary>
     public static string Replace(string word, IReadOnlyDictionary<string, string> environment, IReadOnlyDictionary<string, string> variables) =>
         Placeholders.Fill(word, name => environment.TryGetValue(name, out var value) || variables.TryGetValue(name, out value) ? value : $"${{{name}}}");
 
@@ -157,7 +168,9 @@ public static class StartOrders
         [InstanceVariables.Socket] = self.Socket,
     };
 
-    /// <summary>The given variables with those of the component on top, which may refer to given ones and to variables of the cluster.</summary>
+    /// <summary>
+    /// Adds the component's environment to the base environment. Its values may reference base variables and cluster variables.
+    /// </summary>
     private static SortedDictionary<string, string> WithOwn(SortedDictionary<string, string> given, ComponentSpec spec, Configuration configuration)
     {
         var all = new SortedDictionary<string, string>(given, StringComparer.Ordinal);

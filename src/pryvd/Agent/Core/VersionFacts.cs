@@ -1,25 +1,25 @@
 namespace Pryvd.Agent.Core;
 
-/// <summary>How far a version is on this node.</summary>
+/// <summary>The installation progress of a version on this node.</summary>
 public enum VersionStage
 {
-    /// <summary>Nothing has been done for it since the daemon started.</summary>
+    /// <summary>The version has not been examined since the daemon started.</summary>
     Unknown,
 
-    /// <summary>It is being checked. What is already there is not fetched again.</summary>
+    /// <summary>The local files are being checked. Existing files are not fetched again.</summary>
     Making,
     Fetching,
     Preparing,
 
-    /// <summary>It is there, and its hook <c>release</c> runs first.</summary>
+    /// <summary>The version is installed, and its <c>release</c> hook is running.</summary>
     Releasing,
     Ready,
     Failed,
 }
 
-/// <summary>A version, and when to try again after a failure.</summary>
-/// <param name="Failures">In a row.</param>
-/// <param name="RetryAtMs">On CLOCK_BOOTTIME; null when only a new order helps.</param>
+/// <summary>The installation state of a version, including when to retry after a failure.</summary>
+/// <param name="Failures">Number of consecutive failures.</param>
+/// <param name="RetryAtMs">On CLOCK_BOOTTIME. Null if only a new assignment triggers a retry.</param>
 public sealed record VersionFacts(VersionStage Stage, string Reason, int Failures, long? RetryAtMs)
 {
     public static readonly VersionFacts Unknown = new(VersionStage.Unknown, "", 0, null);
@@ -27,7 +27,10 @@ public sealed record VersionFacts(VersionStage Stage, string Reason, int Failure
     private const int FirstDelayMs = 1_000;
     private const int LastDelayMs = 60_000;
 
-    /// <summary>Prepare steps have effects of their own, so they are not repeated for ever. Fetching is, slowly, because peers come back and disks get space.</summary>
+    /// <summary>
+    /// Prepare steps have side effects, so their retries are limited. Fetching is retried indefinitely with backoff, because
+    /// peers return and disk space is freed.
+    /// </summary>
     private const int MostPrepareFailures = 5;
 
     /// <summary>How many of the <see cref="Failures"/> were in a prepare step.</summary>
@@ -44,7 +47,7 @@ public sealed record VersionFacts(VersionStage Stage, string Reason, int Failure
         var isGivenUp = prepareFailures >= MostPrepareFailures;
         return new VersionFacts(
             VersionStage.Failed,
-            isGivenUp ? $"{reason} That was the {MostPrepareFailures}th time, so it is not tried again by itself: apply a corrected file, or restart the component." : reason,
+            isGivenUp ? $"{reason} It failed {MostPrepareFailures} times and will not be retried automatically: apply a corrected file, or restart the component." : reason,
             failures,
             final || isGivenUp ? null : nowMs + Backoff.Delay(failures, FirstDelayMs, LastDelayMs)) { PrepareFailures = prepareFailures };
     }

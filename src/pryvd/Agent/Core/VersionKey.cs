@@ -5,10 +5,10 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// Names a version that is fetched and prepared once on a node, for all instances. The number alone is not enough, because a component that was
-/// deleted and made again starts at 1.
+/// Identifies a version, which a node fetches and prepares once for all instances. The number alone is not unique, because a
+/// component that is deleted and created again restarts at 1.
 /// </summary>
-/// <param name="Content">Hash of the artifact and of how it is prepared, 16 hexadecimal digits.</param>
+/// <param name="Content">Hash of the artifact and its preparation, as 16 hexadecimal digits.</param>
 public sealed record VersionKey(string Component, long Version, string Content)
 {
     public static VersionKey Of(Assignment assignment) => new(assignment.Instance.Component, assignment.RunVersion, ContentOf(assignment.Spec));
@@ -17,10 +17,19 @@ public sealed record VersionKey(string Component, long Version, string Content)
 
     public static string ContentOf(ComponentSpec spec)
     {
+        var source = "";
+        if (spec.Image is { } image)
+        {
+            source = image.Id;
+        }
+        else if (spec.Artifact is { } artifact)
+        {
+            source = $"{artifact.Sha256} {artifact.Format} {artifact.Name}";
+        }
+
         string[] parts =
         [
-            spec.Image is { } image ? image.Id
-                : spec.Artifact is { } artifact ? $"{artifact.Sha256} {artifact.Format} {artifact.Name}" : "",
+            source,
             spec.UserAndGroup ?? "",
             .. spec.Prepare.SelectMany(step => step.Command.Append("").Append($"{step.TimeoutMs}")),
             "",

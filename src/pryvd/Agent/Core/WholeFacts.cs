@@ -2,23 +2,27 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Core;
 
-/// <summary>What the cluster hears of instances with parts: one status, one lease and one position for all of them.</summary>
+/// <summary>
+/// Combines the parts of an instance for the report to the cluster: one status, one lease and one position per instance.
+/// </summary>
 internal static class WholeFacts
 {
-    /// <summary>How the detail of a part begins that has not started because of something else.</summary>
+    /// <summary>Prefix of the detail of a part that is waiting for something before it starts.</summary>
     private const string Waits = "waits ";
 
-    /// <summary>Between the details of two parts. A detail may have it, too.</summary>
+    /// <summary>Separates the details of two parts. It may also occur inside a detail.</summary>
     private const string Between = "; ";
 
-    /// <summary>From what says least about an instance to what people must know first.</summary>
+    /// <summary>States in ascending order of severity.</summary>
     private static readonly InstanceState[] _weights =
     [
         InstanceState.Stopped, InstanceState.Healthy, InstanceState.Pending, InstanceState.Starting, InstanceState.Preparing, InstanceState.Fetching, InstanceState.Backoff,
         InstanceState.Unhealthy, InstanceState.Failed, InstanceState.GaveUp, InstanceState.CrashLoop, InstanceState.Fenced, InstanceState.DataLost,
     ];
 
-    /// <param name="all">Those of one instance side by side. What no order knows belongs to a former version, or to an instance that has left.</param>
+    /// <summary>Returns one combined entry per instance.</summary>
+    /// <param name="all">The parts of each instance must be adjacent. A part without an assignment belongs to a previous version,
+    /// or to an instance that is no longer on this node.</param>
     public static IEnumerable<InstanceFacts> Of(IEnumerable<InstanceFacts> all)
     {
         var together = new List<InstanceFacts>();
@@ -44,8 +48,8 @@ internal static class WholeFacts
     }
 
     /// <summary>
-    /// What is recorded of an instance, as it holds for one of its parts. The part may run since an earlier version. It has only its own share of the detail, and has
-    /// not given up because another one has.
+    /// Derives a part's status from the recorded status of its instance. The part may be running since an earlier version. It
+    /// gets only its own share of the detail, and is not marked as having given up because another part did.
     /// </summary>
     public static InstanceStatus OfPart(InstanceStatus status, Assignment order)
     {
@@ -65,7 +69,9 @@ internal static class WholeFacts
         };
     }
 
-    /// <summary>Takes back what <see cref="Words"/> gave for one part; empty where that had no detail.</summary>
+    /// <summary>
+    /// Extracts one part's detail from the text that <see cref="Words"/> produced. Empty if the part had no detail.
+    /// </summary>
     private static string DetailOf(Assignment part, string all)
     {
         var own = $"{part.Instance.Part}: ";
@@ -76,7 +82,7 @@ internal static class WholeFacts
             words.StartsWith($"{other.Instance.Part}: ", StringComparison.Ordinal) || words.StartsWith($"{other.Instance.Part} is ", StringComparison.Ordinal));
     }
 
-    /// <summary>Null for an instance that has left.</summary>
+    /// <summary>Returns null if the instance is no longer assigned to this node.</summary>
     private static InstanceFacts? WholeOf(List<InstanceFacts> together)
     {
         var (ordered, former) = (together.FindAll(facts => facts.Order is { IsRelease: false }), together.FindAll(facts => facts is { Order: null or { IsRelease: true }, IsIdle: false }));
@@ -88,7 +94,8 @@ internal static class WholeFacts
         var whole = ordered[0].Order!.Whole is null ? ordered[0] : Of(ordered);
         return former.Count == 0 ? whole : whole with
         {
-            // What still runs may write, so nobody takes the instance or its data over before it has ended (invariant 7).
+            // A leftover run may still write, so no other node may take over the instance or its data until that run has exited
+            // (invariant 7).
             Alive = [.. whole.Alive, .. former.SelectMany(facts => facts.Alive)],
             Starting = whole.Starting ?? former.Select(facts => facts.Starting).FirstOrDefault(run => run is not null),
             LeaseAskedMs = Math.Max(whole.LeaseAskedMs, former.Max(facts => facts.LeaseAskedMs)),
@@ -109,10 +116,10 @@ internal static class WholeFacts
         Status = parts.TrueForAll(part => part.Status is not null) ? StatusOf(parts) : null,
     };
 
-    /// <summary>The instance is as well as the part that is worst off, and says which parts keep it from being healthy.</summary>
+    /// <summary>The instance takes the state of its worst part. The detail lists the parts that are not healthy.</summary>
     private static LocalStatus StatusOf(List<InstanceFacts> parts)
     {
-        // What has run once and is done says nothing about the others. The instance is done when all are.
+        // Completed run-once parts are ignored. The instance is done when all parts are.
         var counted = parts.FindAll(part => part.Status!.Note != StatusNote.Done);
         var isDone = counted.Count == 0;
         counted = isDone ? parts : counted;
@@ -124,12 +131,13 @@ internal static class WholeFacts
             Restart = parts.Min(part => part.Status!.Restart),
             HomeMade = parts.Exists(part => part.Status!.HomeMade),
             Note = isDone ? StatusNote.Done : NoteOf([.. running.Select(part => part.Status!)]),
-            Detail = isDone ? StatusNote.Done.Sentence()
-                : worst.State == InstanceState.Healthy
+                    Detail = isDone ? StatusNote.Done.Sentence() : CombineDetails(worst.State, running),
+                };
+            }
+
+            private static string CombineDetails(InstanceState worst, List<InstanceFacts> running) => worst == InstanceState.Healthy
                 ? running.Select(part => part.Status!.Detail).FirstOrDefault(detail => detail.Length > 0) ?? ""
-                : Model.Clip.To(string.Join(Between, running.Where(part => part.Status!.State != InstanceState.Healthy).Select(Words)), LocalStatus.MaxDetail),
-        };
-    }
+                : Model.Clip.To(string.Join(Between, running.Where(part => part.Status!.State != InstanceState.Healthy).Select(Words)), LocalStatus.MaxDetail);
 
     /// <summary>Returns the note of the first part that the instance's detail mentions.</summary>
     private static StatusNote NoteOf(List<LocalStatus> parts)

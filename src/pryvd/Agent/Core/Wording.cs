@@ -7,21 +7,22 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Core;
 
 /// <summary>
-/// What messages about a component say in place of the values of its variables: the text as it was written. Everybody on the machine reads messages, and a value
-/// may be a secret. All that quotes a command, an environment or the output of a program goes through here.
+/// Replaces variable values in messages with the original text from the component file. Any user of the machine can read
+/// messages, and a value may be a secret. Every message that quotes a command, an environment or program output must pass through
+/// this class.
 /// </summary>
 public sealed class Wording
 {
     /// <summary>For programs without variables.</summary>
     public static readonly Wording Plain = new(() => []);
 
-    /// <summary>Anything shorter is found in every other message.</summary>
+    /// <summary>Shorter values are not redacted, because they would match in too many messages.</summary>
     private const int Shortest = 3;
 
-    /// <summary>Nothing cuts a message that is shorter than this.</summary>
+    /// <summary>Messages shorter than this are never truncated.</summary>
     private const int ShortestCut = 499;
 
-    /// <summary>By what stands in messages, the longest first. Made when there is a message.</summary>
+    /// <summary>Maps each value to its replacement, longest value first. Built on first use.</summary>
     private readonly Lazy<IReadOnlyDictionary<string, string>> _written;
 
     private readonly Lazy<SearchValues<string>> _filled;
@@ -32,9 +33,9 @@ public sealed class Wording
         _filled = new(() => SearchValues.Create([.. _written.Value.Keys], StringComparison.Ordinal));
     }
 
-    /// <param name="spec">The component file.</param>
-    /// <param name="environment">With which its texts were filled in.</param>
-    /// <param name="configuration">And with which variables.</param>
+    /// <summary>Creates a redactor for a component.</summary>
+    /// <param name="environment">The environment used to interpolate the spec.</param>
+    /// <param name="configuration">The variables and secrets used to interpolate the spec.</param>
     public static Wording Of(ComponentSpec spec, IReadOnlyDictionary<string, string> environment, Configuration configuration) => new(() =>
     {
         var written = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -51,7 +52,7 @@ public sealed class Wording
         return written;
     });
 
-    /// <summary>The message as everybody may read it. Cut it afterwards, so that no part of a value is left.</summary>
+    /// <summary>Returns the redacted message. Truncate only afterwards, so that no part of a value remains.</summary>
     public string Of(string message)
     {
         var said = new StringBuilder();
@@ -68,7 +69,7 @@ public sealed class Wording
         return message.Length < ShortestCut ? whole : WithoutCutValue(whole);
     }
 
-    /// <summary>A program or engine may have cut its own message in the middle of a value.</summary>
+    /// <summary>A program or container engine may have truncated its own message in the middle of a value.</summary>
     private string WithoutCutValue(string message)
     {
         foreach (var (filled, written) in _written.Value)
@@ -88,7 +89,7 @@ public sealed class Wording
     private static bool IsVariable(string name, ComponentSpec spec) => ClusterVariables.IsName(name)
         || (spec.Environment.TryGetValue(name, out var value) && Placeholders.NamesIn(value).Any(ClusterVariables.IsName));
 
-    /// <summary>A program may quote a line of a key, or one value of a map.</summary>
+    /// <summary>Splits a secret into fragments, because a program may quote one line of a key or one value of a map.</summary>
     private static IEnumerable<string> Pieces(string json)
     {
         using var document = JsonDocument.Parse(json);

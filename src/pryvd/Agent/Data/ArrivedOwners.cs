@@ -5,25 +5,24 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Owners of data that comes from another node. They are numbers, and the user that a component names may have another number here. Then the data would
-/// belong to a stranger, and the program could not open it.
+/// Fixes the ownership of data copied from another node. Owners are numeric, and the component's user may have a different id on
+/// this node, in which case the program could not open its data.
 /// </summary>
 internal static class ArrivedOwners
 {
     /// <exception cref="IOException">This node does not have a user that the instance needs.</exception>
     public static void Require(Assignment held) => Programs(held).ToList().ForEach(part => UserAccount.Find(part.Spec.User!));
 
-    /// <summary>What belonged to the user of a program belongs to its user here. All else stays as it is.</summary>
-    /// <param name="home">A copy of the home, which nobody uses yet.</param>
-    /// <param name="held">The instance.</param>
-    /// <exception cref="IOException">There is no such user, or something could not be given.</exception>
+    /// <summary>Changes files owned by a part's user to that user's id on this node. Other files are left unchanged.</summary>
+    /// <param name="home">A copy of the home that is not in use yet.</param>
+    /// <exception cref="IOException">The user does not exist, or chown failed.</exception>
     public static void Settle(string home, Assignment held)
     {
         foreach (var part in Programs(held))
         {
             var (folder, account) = (home + AgentPaths.PlaceOf(part), UserAccount.Find(part.Spec.User!));
 
-            // An instance gives its folder to its user at each start.
+            // The folder's owner identifies the old id, because each start changes the folder's owner to the instance's user.
             if (FileFacts.OfPath(folder) is { Owner: not 0 } former && (former.Owner, former.Group) != (account.User, account.Group))
             {
                 WholeFolder.Give(folder, former, account.User, account.Group);

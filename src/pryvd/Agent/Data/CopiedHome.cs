@@ -5,17 +5,17 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// The copy that a move makes of a home. Each file belongs to its user as soon as it is there, while root goes on writing beside it. So the copy lies
-/// below a folder that only root can enter, until it is the home.
+/// The copy of a home that a move creates. Each file is owned by its user as soon as it arrives, while root is still writing next
+/// to it. The copy therefore stays below a folder that only root can enter until it becomes the home.
 /// </summary>
 internal static class CopiedHome
 {
-    /// <summary>From the folder of a part up to the home: HOME/FOLDER/PART.</summary>
+    /// <summary>Number of levels from a part's folder up to the home: HOME/FOLDER/PART.</summary>
     private const int LevelsOfPart = 3;
 
-    /// <summary>Makes the folder above the copy.</summary>
-    /// <returns>Where the copy is, or will be.</returns>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Creates the parent folder of the copy.</summary>
+    /// <returns>The path of the copy, which may not exist yet.</returns>
+    /// <exception cref="IOException">The folder could not be created.</exception>
     public static string Begin(AgentPaths paths, InstanceId instance, long job)
     {
         var (copy, open) = (paths.Copied(instance, job), paths.Arriving(instance, job));
@@ -25,13 +25,13 @@ internal static class CopiedHome
             DurableFile.CreateFolder(folder);
         }
 
-        // A daemon of version 0.2 began the copy.
+        // The copy was started by a daemon of version 0.2.
         if (Directory.Exists(open) && !Directory.Exists(copy))
         {
             CopyStore.Rename(open, copy);
         }
 
-        // Whoever looks beside the homes sees how far the copy is.
+        // The link lets an operator watch the copy's progress from the homes folder.
         if (FileFacts.OfPath(paths.CopyLink(instance, job)) is null)
         {
             File.CreateSymbolicLink(paths.CopyLink(instance, job), Path.GetRelativePath(Path.GetDirectoryName(closed)!, copy));
@@ -40,11 +40,14 @@ internal static class CopiedHome
         return copy;
     }
 
-    /// <summary>The copy that an order makes the home; null when there is none.</summary>
+    /// <summary>Returns the copy that becomes the home under this assignment, or null.</summary>
     public static string? Of(AgentPaths paths, Assignment order) => order.HomeJob == 0 || order.HomeFrom > 0 ? null
         : new[] { paths.Copied(order.Instance, order.HomeJob), paths.Arriving(order.Instance, order.HomeJob), new StandbyFolder(paths.Standby(order.Instance)).TakenBy(order.HomeJob) }.FirstOrDefault(Directory.Exists);
 
-    /// <summary>Copies that backups make of a home, for the home or a folder of a part in it. Files that have rested for long are the same ones there, under a further name.</summary>
+    /// <summary>
+    /// Returns the snapshots that backups have made of the home that is or contains the folder. Files that have not changed for a
+    /// long time are hard links to the originals there.
+    /// </summary>
     public static IEnumerable<string> Beside(string folder)
     {
         for (var (at, level) = (folder, 0); level < LevelsOfPart && Path.GetDirectoryName(at) is { } above; (at, level) = (above, level + 1))
@@ -56,7 +59,7 @@ internal static class CopiedHome
         }
     }
 
-    /// <summary>What is left of a copy, or of the folder above it once that is the home.</summary>
+    /// <summary>Deletes the remains of a copy, or its empty parent folder after the copy has become the home.</summary>
     public static void Delete(AgentPaths paths, InstanceId instance, long job)
     {
         CopyStore.Delete(paths.CopyLink(instance, job));

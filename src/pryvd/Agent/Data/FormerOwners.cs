@@ -6,9 +6,10 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Who owned what in the folder of an instance before it was all given to the user that the component names. A program that starts as root and goes on as a
-/// user of its own needs its data back as it was, once no user is named any more. The list lies beside the folder, where no instance reaches it: "USER GROUP PATH"
-/// with a zero after each, first of the folder itself, and then of what belongs to somebody else.
+/// Records the file owners in an instance's folder before everything is changed to the component's user. A program that starts as
+/// root and switches to its own user needs the original owners back when the component no longer names a user. The list is stored
+/// next to the folder, out of the instance's reach. Entries are NUL-terminated "USER GROUP PATH": first the folder itself, then
+/// each file with a different owner.
 /// </summary>
 internal sealed class FormerOwners(string folder)
 {
@@ -16,9 +17,11 @@ internal sealed class FormerOwners(string folder)
 
     public bool Exist => File.Exists(_list);
 
-    /// <summary>Writes the list, unless there is one: it is of the time before the first of several users.</summary>
-    /// <param name="owner">Whose the folder was; null for whose it is.</param>
-    /// <exception cref="IOException">It could not be written.</exception>
+    /// <summary>
+    /// Writes the list. An existing list is kept, because it has the owners from before the first change of user.
+    /// </summary>
+    /// <param name="owner">The folder's original owner, or null to use the current one.</param>
+    /// <exception cref="IOException">The list could not be written.</exception>
     public void Note(HomeMarker.Owner? owner = null)
     {
         if (Exist)
@@ -36,7 +39,7 @@ internal sealed class FormerOwners(string folder)
             find.WaitForExit();
             if (find.ExitCode != 0)
             {
-                throw new IOException($"The owners of what is in {folder} could not be read.");
+                throw new IOException($"The owners of the files in {folder} could not be read.");
             }
         }
 
@@ -44,11 +47,13 @@ internal sealed class FormerOwners(string folder)
         DurableFile.Rename(part, _list);
     }
 
-    /// <summary>The folder is another one by now.</summary>
+    /// <summary>Deletes the list after the folder was replaced or deleted.</summary>
     public void Forget() => File.Delete(_list);
 
-    /// <summary>Gives everything back. What is new since then belongs to the owner of the folder. Without a list nothing is changed.</summary>
-    /// <exception cref="IOException">Something could not be given back; it is tried again the next time.</exception>
+    /// <summary>
+    /// Restores the recorded owners. Files created since then get the folder's owner. Does nothing if there is no list.
+    /// </summary>
+    /// <exception cref="IOException">An owner could not be restored. The next call retries.</exception>
     public void Restore()
     {
         if (!Exist)
@@ -58,7 +63,7 @@ internal sealed class FormerOwners(string folder)
 
         using (var list = new StreamReader(_list, Encoding.Latin1))
         {
-            var top = Next(list) ?? throw new IOException($"{_list} is damaged. Give {folder} to the user that its program writes as, and delete that file.");
+            var top = Next(list) ?? throw new IOException($"{_list} is damaged. Change the owner of {folder} to the user that its program writes as, and delete the damaged file.");
             WholeFolder.Give(folder, top.User, top.Group, CopiedHome.Beside(folder));
             var names = new OwnedNames(folder, CopiedHome.Beside(folder));
             while (Next(list) is { } other)
@@ -70,7 +75,7 @@ internal sealed class FormerOwners(string folder)
         DurableFile.Delete(_list);
     }
 
-    /// <summary>Names are any bytes, so each character stands for one of them.</summary>
+    /// <summary>File names are arbitrary bytes, so each character represents one byte.</summary>
     private static Owned? Next(StreamReader list)
     {
         var text = new StringBuilder();

@@ -5,8 +5,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// Which instances of this node may refuse writes until their hook <c>thaw</c> has run: those that are being saved, and those with the data of a backup,
-/// which was saved while writes were held. It is on the disk, so no crash and no pause makes anybody forget it.
+/// Tracks the instances on this node that may reject writes until their <c>thaw</c> hook has run: those being backed up, and
+/// those restored from a backup that was taken while writes were frozen. The list is stored on disk, so it survives crashes and
+/// downtime.
 /// </summary>
 internal sealed class HeldNotes(AgentPaths paths)
 {
@@ -16,7 +17,7 @@ internal sealed class HeldNotes(AgentPaths paths)
 
     public bool Has(InstanceId instance) => File.Exists(FileOf(instance));
 
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <exception cref="IOException">The write failed.</exception>
     public void Write(InstanceId instance)
     {
         DurableFile.CreateFolder(Folder);

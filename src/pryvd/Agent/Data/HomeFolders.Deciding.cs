@@ -5,15 +5,21 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Agent.Data;
 
-/// <content>What somebody decides on a home without its data (invariant 11). Nothing starts there before its marker is written, which comes last.</content>
+/// <summary>
+/// Applies an operator's decision about a home whose data is missing (invariant 11). The marker is written last, and nothing
+/// starts before that.
+/// </summary>
 internal sealed partial class HomeFolders
 {
-    /// <summary>errno of a rename to another disk, or to another mount of the same. systemd mounts the data folder on its own for the daemon.</summary>
+    /// <summary>
+    /// EXDEV: a rename across disks, or across mounts of the same disk. systemd gives the daemon a separate mount of the data
+    /// folder.
+    /// </summary>
     private const int OtherDisk = 18;
 
-    /// <summary>Lets the instance begin with an empty home.</summary>
-    /// <returns>Where files went that lay in the home without a marker; null when there were none.</returns>
-    /// <exception cref="IOException">The home has its data, or cannot be made.</exception>
+    /// <summary>Gives the instance an empty home.</summary>
+    /// <returns>The folder to which existing files without a marker were moved, or null if there were none.</returns>
+    /// <exception cref="IOException">The home has its data, or cannot be created.</exception>
     public string? Forget(Assignment order)
     {
         RequireLost(order);
@@ -22,12 +28,12 @@ internal sealed partial class HomeFolders
         return aside;
     }
 
-    /// <summary>Moves a folder of this node to where the home of the instance is, with all that is in it.</summary>
-    /// <param name="order">Whose home it is.</param>
-    /// <param name="from">Absolute path. The home itself where its files are there and only the marker is missing.</param>
-    /// <param name="isHome">Whether the home of an instance is on this node.</param>
-    /// <param name="marker">Says how old the data is, as of <see cref="MarkerOf"/>.</param>
-    /// <exception cref="IOException">There is data already, the folder is none that can be given, or the disk refused.</exception>
+    /// <summary>Moves a local folder into place as the instance's home.</summary>
+    /// <param name="from">Absolute path. May be the home itself if only its marker is missing.</param>
+    /// <param name="isHome">Whether an instance has its home on this node.</param>
+    /// <param name="marker">The folder's marker from <see cref="MarkerOf"/>, which gives the age of the data.</param>
+    /// <exception cref="IOException">The home already has data, the folder cannot be adopted, or a disk operation
+    /// failed.</exception>
     public void Adopt(Assignment order, string from, Func<InstanceId, bool> isHome, HomeMarker? marker)
     {
         var (source, home) = (RequireAdoptable(order, from, isHome), paths.Home(order.Instance));
@@ -42,10 +48,10 @@ internal sealed partial class HomeFolders
             CopyStore.Adopt(() => Move(source, home), home);
         }
 
-        // It may be of another machine.
+        // The data may come from another machine with different user ids.
         ArrivedOwners.Settle(home, order);
 
-        // It may come from a backup, which was saved while writes were held.
+        // The data may come from a backup that was taken while writes were frozen.
         new HeldNotes(paths).Write(order.Instance);
         HomeMarker.OfReturned(clusterId, order, clock.GetUtcNow(), marker).Write(home);
         Make(order with { HomeMade = true });
@@ -61,7 +67,7 @@ internal sealed partial class HomeFolders
         var (source, home) = (Path.TrimEndingDirectorySeparator(Path.GetFullPath(from)), paths.Home(order.Instance));
         if (!Directory.Exists(source) || new DirectoryInfo(source).LinkTarget is not null)
         {
-            throw new IOException($"{source} is no folder on this node{(Path.Exists(source) ? "; name the folder itself, not a file or a link" : "")}.");
+            throw new IOException($"{source} is not a folder on this node{(Path.Exists(source) ? "; name the folder itself, not a file or a link" : "")}.");
         }
 
         if (source != home)
@@ -73,11 +79,14 @@ internal sealed partial class HomeFolders
         return source;
     }
 
-    /// <summary>The marker that a folder has from the instance; null for none. That of another instance or cluster says nothing of who has left this one.</summary>
+    /// <summary>
+    /// Returns the folder's marker if it belongs to this instance, and otherwise null. A marker of another instance or cluster
+    /// says nothing about this instance's removed users.
+    /// </summary>
     public HomeMarker? MarkerOf(Assignment order, string folder) =>
         HomeMarker.TryRead(folder) is { } marker && marker.ClusterId == clusterId && InstanceId.TryParse(marker.Instance, out var owner) && owner.First == order.Instance.First ? marker : null;
 
-    /// <exception cref="IOException">The instance has its data, or keeps none: there is nothing to decide.</exception>
+    /// <exception cref="IOException">The instance has its data or keeps none, so there is nothing to decide.</exception>
     public void RequireLost(Assignment order)
     {
         if (!order.Spec.KeepsData)
@@ -87,11 +96,14 @@ internal sealed partial class HomeFolders
 
         if (HomeMarker.Read(paths.Home(order.Instance)) is { } marker && marker.IsHomeOf(order))
         {
-            throw new IOException($"{order.Instance} has its data, in {paths.Home(order.Instance)}; it is left alone. If other data is to take its place, stop the component and move that folder away first.");
+            throw new IOException($"{order.Instance} already has its data in {paths.Home(order.Instance)}; nothing was changed. To replace that data, stop the component and move the folder away first.");
         }
     }
 
-    /// <summary>Not what the machine, this node or another instance works with. Of the node's own folders only homes can be given that are nobody's now.</summary>
+    /// <summary>
+    /// Rejects folders that the machine, this node or another instance uses. Within the data folder, only orphaned homes can be
+    /// adopted.
+    /// </summary>
     private void RequireFree(string source, Func<InstanceId, bool> isHome)
     {
         var isOfMachine = Path.GetDirectoryName(source) is null or "/" || paths.Data.StartsWith($"{source}/", StringComparison.Ordinal);
@@ -100,13 +112,13 @@ internal sealed partial class HomeFolders
             && !(InstanceId.TryParse(Path.GetRelativePath(paths.Homes, source), out var instance) && isHome(instance));
         if (isOfMachine || (isOfNode && !isLeftHome))
         {
-            throw new IOException($"{source} is in use by the machine, pryvd or another instance; it is left alone.");
+            throw new IOException($"{source} is in use by the machine, pryvd or another instance; nothing was changed.");
         }
     }
 
     /// <summary>
-    /// Several daemons can share a machine, and the instances of another one may run in its folders. Of those only the instance's own home can be
-    /// given, which is how data comes back from a former data folder of this node.
+    /// Several daemons can share a machine, and another daemon's instances may be running in its data folder. From such a folder
+    /// only this instance's own home can be adopted, which allows recovery from a previous data folder of this node.
     /// </summary>
     private void RequireNoOtherNodes(Assignment order, string source)
     {
@@ -115,7 +127,7 @@ internal sealed partial class HomeFolders
             if (above != paths.Data && File.Exists(DataFolder.Of(above, null).LocalPath) && source != new AgentPaths(above).Home(order.Instance))
             {
                 var copy = $"{paths.Home(order.Instance)}.copy";
-                throw new IOException($"{source} belongs to another node, whose data folder is {above}; it is left alone. To go on with a copy of it, run 'cp -aT {source} {copy}' and give {copy} with --from.");
+                throw new IOException($"{source} belongs to another node, whose data folder is {above}; nothing was changed. To use a copy of it, run 'cp -aT {source} {copy}' and pass {copy} with --from.");
             }
         }
     }
@@ -124,7 +136,7 @@ internal sealed partial class HomeFolders
     {
         if (Path.Exists(home) && (!Directory.Exists(home) || Directory.EnumerateFileSystemEntries(home).Any()))
         {
-            throw new IOException($"{home} holds files without a marker, and nothing is merged into them. If they are the data, give that folder itself with --from; else move it away first.");
+            throw new IOException($"{home} contains files without a marker, and folders are never merged. If these files are the data, pass that folder itself with --from; otherwise move it away first.");
         }
 
         DurableFile.CreateFolder(paths.Homes);
@@ -141,8 +153,8 @@ internal sealed partial class HomeFolders
         catch (IOException failure) when ((failure.HResult & 0xffff) == OtherDisk)
         {
             throw new IOException(FileFacts.OfPath(source)?.Device == FileFacts.OfPath(Path.GetDirectoryName(home)!)?.Device
-                ? $"The daemon can only move what is in {paths.Data} already. Move it there with 'mv -T {source} {home}.copy', which takes no time, and then give {home}.copy with --from."
-                : $"{source} is on another disk than {home}. Copy it beside that with 'cp -aT {source} {home}.copy', and then give {home}.copy with --from.");
+                ? $"The daemon can only move folders that are already in {paths.Data}. Move it there with 'mv -T {source} {home}.copy', which is instant, and then pass {home}.copy with --from."
+                : $"{source} is on a different disk than {home}. Copy it with 'cp -aT {source} {home}.copy', and then pass {home}.copy with --from.");
         }
 
         DurableFile.Flush(Path.GetDirectoryName(home)!);

@@ -7,12 +7,12 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Data;
 
-/// <summary>A home that was made once does not have its marker any more.</summary>
+/// <summary>A home was created earlier, but its marker is now missing.</summary>
 internal sealed class DataLostException(string message) : Exception(message);
 
 /// <summary>
-/// The folders that instances keep their data in. A home is made once, when the order says that it never was, and is never deleted here;
-/// a scratch folder comes and goes with its instance.
+/// Manages the folders in which instances keep their data. A home is created only if the assignment says that it never existed,
+/// and this class never deletes one. A scratch folder is created and deleted with its instance.
 /// </summary>
 internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, TimeProvider clock)
 {
@@ -21,16 +21,16 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
 
     private const UnixFileMode Passable = OwnerOnly | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
-    /// <summary>As many as a leader takes.</summary>
+    /// <summary>The maximum that the leader accepts in a report.</summary>
     private const int MostListed = 10_000;
 
     private List<string>? _marked;
     private HomeList _homes = HomeList.Unread;
 
-    /// <summary>Sees to it that the instance's folder is there and its own.</summary>
-    /// <returns>What people should know of data that was there before; else null.</returns>
-    /// <exception cref="DataLostException">The home was made once, and its marker is missing.</exception>
-    /// <exception cref="IOException">The folder cannot be made, or is another cluster's.</exception>
+    /// <summary>Ensures that the instance's folder exists and belongs to the instance.</summary>
+    /// <returns>A warning about data that was already there, or null.</returns>
+    /// <exception cref="DataLostException">The home was created earlier, but its marker is missing.</exception>
+    /// <exception cref="IOException">The folder cannot be created, or belongs to another cluster.</exception>
     public string? Make(Assignment order)
     {
         if (order.Whole is { } whole)
@@ -42,7 +42,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         var isNew = !Directory.Exists(folder) && CopiedHome.Of(paths, order) is null;
         var aside = order.Spec.KeepsData ? MakeHome(order, folder) : null;
 
-        // After the home: an instance whose user is missing here can still be moved to where it is.
+        // The user is looked up after the home exists, so that an instance whose user is missing here can still be moved to a
+        // node that has the user.
         var account = order.Spec is { User: { } user, Image: null } ? UserAccount.Find(user) : null;
         if (account is not null)
         {
@@ -67,7 +68,10 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         return aside;
     }
 
-    /// <summary>The home itself is root's. Each part gets folders in it: a container with its start, and a program here.</summary>
+    /// <summary>
+    /// The home itself is owned by root, and each part has folders inside it. A container's folders are created at its start;
+    /// those of other parts are created here.
+    /// </summary>
     private string? MakePart(Assignment order, Assignment whole)
     {
         var root = paths.RootOf(order);
@@ -88,7 +92,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         return aside;
     }
 
-    /// <param name="isItsAlone">Other parts may write to a folder that has a name, as users of their own. It is given away once.</param>
+    /// <param name="isItsAlone">False for a named folder, which other parts may write to as different users. Its owner is set
+    /// only at creation.</param>
     private static void MakeOwn(string root, string folder, UserAccount? account, bool isItsAlone)
     {
         var above = Path.GetDirectoryName(folder)!;
@@ -117,17 +122,22 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         }
     }
 
-    /// <summary>Before the component had parts, its program could put links there. Root follows only its own.</summary>
-    /// <exception cref="IOException">It is a link of somebody else.</exception>
+    /// <summary>
+    /// Before the component had parts, its program could have placed links here. Root follows only links that root owns.
+    /// </summary>
+    /// <exception cref="IOException">The path is a link owned by another user.</exception>
     private static void RequireOwnFolder(string folder)
     {
         if (Libc.EffectiveUser() == 0 && FileFacts.OfPath(folder) is { IsFolder: false, Owner: not 0 })
         {
-            throw new IOException($"{folder} is a link that an earlier program of the instance has made, and is not followed. Delete it.");
+            throw new IOException($"{folder} is a link that an earlier program of the instance created, and pryvd does not follow it. Delete the link.");
         }
     }
 
-    /// <summary>Instances whose data is here, by the markers of this cluster. What cannot be read is there, too, and says so when it is needed.</summary>
+    /// <summary>
+    /// Lists the instances whose homes are on this node, according to this cluster's markers. A home with an unreadable marker is
+    /// included; the error is reported when the home is used.
+    /// </summary>
     public HomeList All()
     {
         try
@@ -142,7 +152,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         }
         catch (Exception unread) when (unread is IOException or UnauthorizedAccessException)
         {
-            // Somebody moves folders just now, or the disk fails. What was seen last counts until the next look, so that no data is taken for gone.
+            // Folders are being moved, or the disk is failing. The previous list is kept until the next scan, so that no data is
+            // reported as missing.
         }
 
         return _homes;
@@ -169,7 +180,10 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         }
     }
 
-    /// <summary>Why a home lacks the data of its instance, and what brings that back; null where all is there. Whoever starts on a home, copies or saves it has to ask.</summary>
+    /// <summary>
+    /// Returns why a home lacks its instance's data and how to recover it, or null if the data is complete. Must be called before
+    /// starting on a home, copying it or backing it up.
+    /// </summary>
     /// <exception cref="IOException">The marker cannot be read.</exception>
     public static string? Problem(Assignment order, string folder) => Problem(order, folder, HomeMarker.Read(folder));
 
@@ -177,7 +191,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
     {
         if (marker is { FilledBy: { } filling })
         {
-            return $"{folder} has not all its data yet: {filling}.";
+            return $"{folder} does not have all its data yet: {filling}.";
         }
 
         if (marker is not null && marker.IsHomeOf(order))
@@ -186,14 +200,14 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         }
 
         return marker?.Job >= order.HomeJob
-            ? $"{folder} is as old as the disk with which this node came back, and there may be newer data. {order.Instance} goes on {(order.Standby is null ? "" : $"with its standby by 'pryvd component failover {order.Instance}', ")}"
-                + $"with its last backup by 'pryvd backup restore {order.Instance}', or with what is here by 'pryvd component adopt {order.Instance} --from {folder}'."
-            : $"{folder} {(marker is null ? $"is not there or lacks its marker {HomeMarker.FileName}" : $"is an older copy, from before job {order.HomeJob} moved the data here")}. Bring the folder or its disk back and {order.Instance} goes on; or give it another folder of this node with "
-                + $"'pryvd component adopt {order.Instance} --from FOLDER', bring a backup back with 'pryvd backup restore {order.Instance}', or let it begin empty with 'pryvd component forget-data {order.Instance}'.";
+            ? $"{folder} is from an old disk that this node restarted with, and newer data may exist. Continue {order.Instance} {(order.Standby is null ? "" : $"from its standby with 'pryvd component failover {order.Instance}', ")}"
+                + $"from its last backup with 'pryvd backup restore {order.Instance}', or from this data with 'pryvd component adopt {order.Instance} --from {folder}'."
+            : $"{folder} {(marker is null ? $"does not exist or lacks its marker {HomeMarker.FileName}" : $"is an older copy, from before job {order.HomeJob} moved the data here")}. Bring the folder or its disk back and {order.Instance} continues; or give it another folder of this node with "
+                + $"'pryvd component adopt {order.Instance} --from FOLDER', restore a backup with 'pryvd backup restore {order.Instance}', or start it empty with 'pryvd component forget-data {order.Instance}'.";
     }
 
-    /// <summary>Deletes the scratch folder of an instance that is not this node's any more.</summary>
-    /// <returns>The home that stays, or null when there is none.</returns>
+    /// <summary>Deletes the scratch folder of an instance that is no longer assigned to this node.</summary>
+    /// <returns>The path of the remaining home, or null if there is none.</returns>
     public string? CleanUp(InstanceId instance)
     {
         if (Directory.Exists(paths.Scratch(instance)))
@@ -205,7 +219,9 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         return Directory.Exists(paths.Home(instance)) ? paths.Home(instance) : null;
     }
 
-    /// <summary>Lets other users through to what is theirs, without letting them look around.</summary>
+    /// <summary>
+    /// Lets other users traverse the data folder to reach their own folders, without being able to list or read anything else.
+    /// </summary>
     public static void OpenWays(string data, params ReadOnlySpan<string> below)
     {
         foreach (var file in new DirectoryInfo(data).GetFiles())
@@ -227,7 +243,10 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         }
     }
 
-    /// <summary>Root makes the folders of a container in its home, so nobody else may enter that. It may have been the home of a program with a user.</summary>
+    /// <summary>
+    /// Root creates a container's folders inside the home, so no other user may enter it. The home may previously have belonged
+    /// to a program's user.
+    /// </summary>
     private static void Close(string folder)
     {
         if (Libc.EffectiveUser() == 0)
@@ -246,7 +265,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         if (marker is not null && (marker.ClusterId != clusterId || marker.Instance != order.Instance.ToString()))
         {
             throw new IOException(
-                $"{folder} holds the data of {marker.Instance} of cluster {marker.ClusterId}. It is left alone; move it away if {order.Instance} is to be here.");
+                $"{folder} contains the data of {marker.Instance} of cluster {marker.ClusterId}. It was not changed; move it away if {order.Instance} should run here.");
         }
 
         if (marker?.FilledBy is not null)
@@ -262,7 +281,8 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
 
         if ((order.HomeMade || marker is not null) && Problem(order, folder, marker) is { } lost)
         {
-            // A disk of its own may be newer than that of the node: its standby must not take over by itself.
+            // A separately mounted disk may be newer than the node's disk, so this is not reported as data loss, which would let
+            // the standby take over automatically.
             if (marker?.Generation < order.HomeFrom && FileFacts.OfPath(folder) is { IsMountPoint: true })
             {
                 throw new IOException(lost);
@@ -278,7 +298,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
 
         if (marker is not null)
         {
-            return marker.Generation == order.Generation ? null : $"{order.Instance} goes on with the data that an earlier {order.Instance} left in {folder}.";
+            return marker.Generation == order.Generation ? null : $"{order.Instance} continues with the data that an earlier {order.Instance} left in {folder}.";
         }
 
         var aside = CopyStore.PutAside(folder);
@@ -289,8 +309,11 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
         return aside is null ? null : $"{order.Instance}: files without a marker were in its way and are in {aside} now; 'pryvd data list' shows when they expire.";
     }
 
-    /// <summary>A home that a job copied here takes its place, when the job has given it to this node. Only then is it marked as a home.</summary>
-    /// <returns>What people should know of what was in its way.</returns>
+    /// <summary>
+    /// Moves a copy that a job delivered into place, once the job has assigned the home to this node. Only then is the copy
+    /// marked as a home.
+    /// </summary>
+    /// <returns>A warning about data that was moved aside, or null.</returns>
     private string? Arrive(Assignment order)
     {
         var folder = paths.Home(order.Instance);
@@ -299,7 +322,7 @@ internal sealed partial class HomeFolders(AgentPaths paths, string clusterId, Ti
             return null;
         }
 
-        // An older disk can have the copy still, or again, after somebody has decided on the home.
+        // An older disk can still contain the copy after an operator has made a decision about the home.
         if (HomeMarker.TryRead(folder) is { } present && present.ClusterId == clusterId && present.Job >= order.HomeJob)
         {
             return null;

@@ -9,58 +9,81 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// The file in an instance's data folder that names its owner (invariant 11). It lies in the folder itself, so it is missing when a disk is not
-/// mounted or the folder was emptied.
+/// The file in an instance's data folder that identifies its owner (invariant 11). It is stored inside the folder, so it is
+/// missing if a disk is not mounted or the folder was emptied.
 /// </summary>
-/// <param name="Generation">Generation of the order under which it was made.</param>
-/// <param name="Job">The job that moved it here; 0 for none. Of two copies the one with the lower number is the older one.</param>
-/// <param name="KeptUntil">When a copy is deleted that was left behind by a move; null for a home.</param>
+/// <param name="Generation">Generation of the assignment under which the home was created.</param>
+/// <param name="Job">Id of the job that moved the data here, or 0. Of two copies, the one with the lower id is older.</param>
+/// <param name="KeptUntil">When a copy left behind by a move will be deleted. Null for a home.</param>
 internal sealed partial record HomeMarker(string ClusterId, string Instance, long Generation, DateTimeOffset MadeAt, long Job = 0, DateTimeOffset? KeptUntil = null)
 {
     public const string FileName = ".pryvd-home";
 
-    /// <summary>Generation of a home that is filled before there is an order. It is newer than all that was purged, and gets that of its first order.</summary>
+    /// <summary>
+    /// The generation of a home that is filled before it has an assignment. It is newer than any purge, and is replaced by the
+    /// generation of the first assignment.
+    /// </summary>
     public const long NoOrderYet = long.MaxValue;
 
     private const int MaxBytes = 4_096;
 
-    /// <summary>Who had the folder before the component named a user; null when it named none, or always did.</summary>
+    /// <summary>
+    /// The folder's owner before the component named a user. Null if the component names no user, or always did.
+    /// </summary>
     public Owner? Before { get; init; }
 
-    /// <summary>Whether all that is in the folder was given to that user, too. Until 0.3 only the folder itself was.</summary>
+    /// <summary>
+    /// Whether the folder's contents were also changed to the component's user. Until 0.3 only the folder itself was.
+    /// </summary>
     public bool IsGiven { get; init; }
 
-    /// <summary>What still fills the home, in words for people; null when all its data is there. The instance belongs here, but nothing starts.</summary>
+    /// <summary>
+    /// Describes the operation that is still filling the home, or null if the data is complete. The instance is assigned here but
+    /// does not start.
+    /// </summary>
     public string? FilledBy { get; init; }
 
-    /// <summary>Whether the instance went on elsewhere without this data, so that what it wrote last may be here alone.</summary>
+    /// <summary>
+    /// Whether the instance continued elsewhere without this data, so that its last writes may exist only here.
+    /// </summary>
     public bool IsLeft { get; init; }
 
-    /// <summary>Who left the instance until this point of the log has nothing here, as <see cref="Model.Users.FormerUser.Left"/>; empty when that is not known, as in markers of 0.3.</summary>
+    /// <summary>
+    /// Log position up to which the data of removed users has been deleted from this home, comparable to
+    /// <see cref="Model.Users.FormerUser.Left"/>. Empty if unknown, as in markers of 0.3.
+    /// </summary>
     public string Left { get => field ?? ""; init; }
 
-    /// <summary>Whether the data came back from a copy, and may have people who have left since.</summary>
+    /// <summary>Whether the data was restored from a copy and may include users who were removed since.</summary>
     public bool IsReturned { get; init; }
 
-    /// <summary>Whoever got a name until this point of the log, as <see cref="Model.Users.User.Given"/>, has what is here under it; empty when that is not known.</summary>
+    /// <summary>
+    /// Users created up to this log position (see <see cref="Model.Users.User.Given"/>) own the data stored under their names in
+    /// this home. Empty if unknown.
+    /// </summary>
     public string Given { get => field ?? ""; init; }
 
-    /// <summary>When somebody gave the instance this data in place of other; null where it has gone on with what it had.</summary>
+    /// <summary>When an operator replaced the instance's data with this data. Null if the data was never replaced.</summary>
     public DateTimeOffset? ReplacedAt { get; init; }
 
-    /// <summary>The same for all copies of data that has only gone on, wherever it went. After a decision on other data it is another one.</summary>
+    /// <summary>
+    /// Identifies the data's history. It is the same for all copies across moves, and changes when the data is replaced.
+    /// </summary>
     [JsonIgnore]
     public DateTimeOffset Line => ReplacedAt ?? MadeAt;
 
-    /// <summary>Whether it is the home that an order wants, and not an older copy.</summary>
+    /// <summary>Whether this is the home that the assignment requires, rather than an older copy.</summary>
     public bool IsHomeOf(Assignment order) => Generation == NoOrderYet || CopyPolicy.MayStartFromHome(order, Job, Generation);
 
-    /// <summary>The marker as it counts on a node that came back with an older disk: a home that has not served since then is a copy that came back.</summary>
-    /// <param name="disk">Null where the node never did.</param>
+    /// <summary>
+    /// Adjusts the marker for a node that restarted with an older disk: a home that has not served since then is treated as a
+    /// restored copy.
+    /// </summary>
+    /// <param name="disk">Null if the node never restarted with an older disk.</param>
     public HomeMarker On(OldDisk? disk) => disk is not null && Generation < disk.Since.Value && FormerUserRow.IsBefore(Given, disk.Since) ? this with { IsReturned = true } : this;
 
-    /// <summary>Null when there is none.</summary>
-    /// <exception cref="IOException">The file is there but cannot be read as a marker.</exception>
+    /// <summary>Returns null if the folder has no marker.</summary>
+    /// <exception cref="IOException">The file exists but is not a readable marker.</exception>
     public static HomeMarker? Read(string folder)
     {
         var path = Path.Combine(folder, FileName);
@@ -71,10 +94,10 @@ internal sealed partial record HomeMarker(string ClusterId, string Instance, lon
 
         try
         {
-            // The instance can put anything in its place.
+            // The instance can replace the marker with any kind of file.
             return PlainFile.Read(path, MaxBytes) is { } content && JsonSerializer.Deserialize(content, MarkerFormat.Default.HomeMarker) is { ClusterId: not null, Instance: not null } marker
                 ? marker
-                : throw Damaged(path, "it is no marker");
+                : throw Damaged(path, "it is not a valid marker");
         }
         catch (JsonException damage)
         {
@@ -82,7 +105,7 @@ internal sealed partial record HomeMarker(string ClusterId, string Instance, lon
         }
     }
 
-    /// <summary>Null also where it cannot be read.</summary>
+    /// <summary>Returns null if the marker is missing or unreadable.</summary>
     public static HomeMarker? TryRead(string folder)
     {
         try
@@ -97,8 +120,11 @@ internal sealed partial record HomeMarker(string ClusterId, string Instance, lon
 
     public static HomeMarker Of(string clusterId, Assignment order, DateTimeOffset now) => new(clusterId, order.Instance.ToString(), order.Generation, now, order.HomeJob);
 
-    /// <summary>Of a copy that becomes the home. Its data is as old as it was, and whoever had left before the copy was made is not in it.</summary>
-    /// <param name="copied">The marker that the copy has; null for none.</param>
+    /// <summary>
+    /// Creates the marker for a copy that becomes the home. It keeps the copy's age and its record of which removed users were
+    /// already deleted.
+    /// </summary>
+    /// <param name="copied">The copy's own marker, or null.</param>
     public static HomeMarker OfReturned(string clusterId, Assignment order, DateTimeOffset now, HomeMarker? copied) =>
         Of(clusterId, order, copied?.MadeAt ?? now) with { Left = copied?.Left ?? "", Given = copied?.Given ?? "", IsReturned = true, ReplacedAt = now };
 
@@ -110,9 +136,9 @@ internal sealed partial record HomeMarker(string ClusterId, string Instance, lon
         UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
 
     private static IOException Damaged(string path, string why) =>
-        new($"The marker {path} cannot be read: {why}. If the data beside it is whole, delete the marker and restore it from a backup; nothing is started on it until then.");
+        new($"The marker {path} cannot be read: {why}. If the data next to it is intact, delete the marker and restore it from a backup; the instance does not start until then.");
 
-    /// <summary>Numbers of a user and a group.</summary>
+    /// <summary>Numeric user id and group id.</summary>
     internal sealed record Owner(uint User, uint Group);
 
     [JsonSerializable(typeof(HomeMarker))]

@@ -2,46 +2,54 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Agent.Data;
 
-/// <summary>Whose data may be in a home (S9), by its marker and the record of who has left. A copy has the marker of the home as it was when the copy was made.</summary>
-/// <param name="Marker">Of the home.</param>
-/// <param name="Left">Who has left the instance since <see cref="HomeMarker.Left"/>, the first first.</param>
-/// <param name="Find">Who has a name now, by its key.</param>
-/// <param name="HasCopy">Whether the instance keeps a copy of that person's data to read from.</param>
+/// <summary>
+/// Determines whose data may be in a home (S9), from its marker and the record of removed users. A copy has the marker that the
+/// home had when the copy was taken.
+/// </summary>
+/// <param name="Left">Users removed from the instance since <see cref="HomeMarker.Left"/>, oldest first.</param>
+/// <param name="Find">Looks up the current user with a given name key.</param>
+/// <param name="HasCopy">Whether the instance keeps a read-only copy of that user's data.</param>
 internal sealed record HomePeople(HomeMarker Marker, IReadOnlyList<FormerUser> Left, Func<string, User?> Find, Func<string, bool> HasCopy)
 {
-    /// <summary>Those whose data has to go before the instance serves, each once.</summary>
+    /// <summary>The removed users whose data must be deleted before the instance serves, without duplicates.</summary>
     public IReadOnlyList<FormerUser> Strangers
     {
         get
         {
-            // Without the place in the log, the home is from before it was noted, or new.
+            // A marker without a log position is either new or predates that field.
             var madeMs = Marker.Left.Length > 0 ? 0 : Marker.MadeAt.ToUnixTimeMilliseconds();
             return [.. Left.Where(user => Marker.IsReturned || (user.IsDue && user.TimeMs >= madeMs)).Where(user => user.IsUnnamed ? HasForgotten(user) : IsStranger(user)).DistinctBy(user => user.Key)];
         }
     }
 
-    /// <summary>Whether nobody of that name has data in the instance now, or somebody who got the name only later.</summary>
+    /// <summary>
+    /// True if no current user with that name has data in the instance, or if that user got the name only later.
+    /// </summary>
     public bool IsStranger(FormerUser former) => Find(former.Key) is not { } now || !IsHere(now, former) || IsLater(now, former);
 
-    /// <summary>Whether somebody else has the name now, and data in the instance, but none in this home.</summary>
+    /// <summary>Whether the name now belongs to another user, who has data in the instance but not in this home.</summary>
     public bool IsGivenAnew(FormerUser former) => Find(former.Key) is { } now && IsHere(now, former) && IsLater(now, former);
 
-    /// <summary>One of those whom the cluster has forgotten, by the name that the component lists.</summary>
-    /// <param name="unnamed">All of them.</param>
-    /// <param name="key">Of the name.</param>
-    /// <param name="name">The name.</param>
+    /// <summary>
+    /// Builds the record for a removed user whose name the cluster has forgotten, from a name that the component lists.
+    /// </summary>
+    /// <param name="unnamed">The record that stands for all forgotten users.</param>
+    /// <param name="key">The key of the name.</param>
     public FormerUser Named(FormerUser unnamed, string key, string name) => unnamed with { Key = key, Name = name, Left = Marker.Given.Length > 0 ? Marker.Given : unnamed.Left };
 
-    /// <summary>The marker of a home that has no strangers any more.</summary>
-    /// <param name="until">Where in the log the record was settled for the home; not before its marker.</param>
-    /// <param name="seen">As of <see cref="Served"/>.</param>
+    /// <summary>Returns the marker for the home after the data of removed users was deleted.</summary>
+    /// <param name="until">Log position up to which removals have been applied. The marker never moves backwards.</param>
+    /// <param name="seen">See <see cref="Served"/>.</param>
     public HomeMarker Free(string until, string seen) => Served(seen) with { Left = string.CompareOrdinal(until, Marker.Left) > 0 ? until : Marker.Left, IsReturned = false };
 
-    /// <summary>The marker of a home that serves, whoever is still in it: what comes now under a name belongs to whom the name does.</summary>
-    /// <param name="seen">Whoever got a name after this may find somebody else's data there.</param>
+    /// <summary>
+    /// Returns the marker for a home that is serving, even if data of removed users remains. New data under a name belongs to the
+    /// name's current owner.
+    /// </summary>
+    /// <param name="seen">Users created after this log position may find another user's data under their name.</param>
     public HomeMarker Served(string seen) => Marker with { Given = string.CompareOrdinal(seen, Marker.Given) > 0 ? seen : Marker.Given };
 
-    /// <summary>Whether people can have left whom nobody can name: the home has not served since.</summary>
+    /// <summary>Whether users whose names are forgotten may have been removed since the home last served.</summary>
     private bool HasForgotten(FormerUser unnamed) => string.CompareOrdinal(unnamed.Left, Marker.Given) > 0;
 
     private bool IsHere(User now, FormerUser former) => now.Home == former.Instance.Ordinal || HasCopy(now.Key);

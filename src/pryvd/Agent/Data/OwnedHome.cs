@@ -3,18 +3,19 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// The folder of a program with all that is in it belongs to the user that the component names. Only root can enter it while it changes hands, and it is given away
-/// last: if the node dies on the way, the folder still belongs to root, and the next start does it once more.
+/// Makes the component's user the owner of a program's folder and its contents. Only root can enter the folder during the change,
+/// and the folder itself is changed last. If the node crashes in between, root still owns the folder and the next start repeats
+/// the change.
 /// </summary>
 internal static class OwnedHome
 {
     private const UnixFileMode SetIds = UnixFileMode.SetUser | UnixFileMode.SetGroup;
 
-    /// <summary>Sees to that before a start, when nothing of the instance runs.</summary>
-    /// <param name="folder">That was there before.</param>
-    /// <param name="account">Null where the component names no user: then everything is its former owners' again.</param>
-    /// <param name="marker">Of a home; null for another folder.</param>
-    /// <exception cref="IOException">Something could not be given.</exception>
+    /// <summary>Fixes the ownership before a start, while the instance is not running.</summary>
+    /// <param name="folder">An existing folder.</param>
+    /// <param name="account">Null if the component names no user, in which case the original owners are restored.</param>
+    /// <param name="marker">Null if the folder is not a home.</param>
+    /// <exception cref="IOException">An owner could not be changed.</exception>
     public static void Settle(string folder, UserAccount? account, HomeMarker? marker)
     {
         var (former, isNoted) = (new FormerOwners(folder), marker is { Before: not null });
@@ -26,7 +27,7 @@ internal static class OwnedHome
         }
         else if (account is null && (former.Exist || isNoted))
         {
-            // The list stays behind when a home moves.
+            // The list of owners is not copied when a home moves, so it may have to be recreated.
             former.Note(marker?.Before);
             Change(folder, marker is null ? null : marker with { Before = null, IsGiven = false }, former.Restore);
         }

@@ -9,8 +9,9 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Data;
 
 /// <summary>
-/// The standby of one instance on the disk: two trees, of which one is whole. A round changes the other one, and then a note says which is whole from now on. So whoever dies in the
-/// middle of a round, the copy before it opens. A third tree may be kept from before an update. Only root can enter the folder.
+/// The on-disk standby of one instance: two trees, one of which is complete. A round updates the other tree and then records it
+/// as the complete one, so a crash during a round leaves the previous copy usable. A third tree may hold a pre-update copy. Only
+/// root can enter the folder.
 /// </summary>
 /// <param name="Path">Absolute path of the folder.</param>
 internal sealed partial record StandbyFolder(string Path)
@@ -26,10 +27,10 @@ internal sealed partial record StandbyFolder(string Path)
 
     private string FormerFile => $"{Path}/former";
 
-    /// <summary>What a round works with.</summary>
+    /// <summary>Folder for the temporary files of a round.</summary>
     public string Work => $"{Path}/work";
 
-    /// <summary>Null while no copy is whole, and when it has become the home.</summary>
+    /// <summary>The complete copy. Null if there is none yet, or if it has become the home.</summary>
     public WholeTree? Whole => Noted is { } noted && Directory.Exists(TreeOf(noted.Tree)) ? noted : null;
 
     /// <summary>The pre-update copy, or null. It remains when a failover has turned the whole tree into the home.</summary>
@@ -39,11 +40,11 @@ internal sealed partial record StandbyFolder(string Path)
         ? JsonSerializer.Deserialize(json, NoteFormat.Default.WholeTree)
         : null;
 
-    /// <summary>When it is deleted, because this node does not keep the standby any more; null while it does.</summary>
+    /// <summary>When the folder will be deleted because this node is no longer the standby node. Null while it is.</summary>
     public DateTimeOffset? KeptUntil => File.Exists(FormerFile) ? DateTimeOffset.Parse(File.ReadAllText(FormerFile), CultureInfo.InvariantCulture) : null;
 
-    /// <param name="until">As above.</param>
-    /// <returns>Whether its time begins now.</returns>
+    /// <summary>Sets or clears <see cref="KeptUntil"/>.</summary>
+    /// <returns>True if an expiry was set.</returns>
     public bool Keep(DateTimeOffset? until)
     {
         if (until is { } end)
@@ -58,10 +59,16 @@ internal sealed partial record StandbyFolder(string Path)
 
     public string TreeOf(string name) => $"{Path}/{name}";
 
-    /// <summary>What the source had when the tree was whole: the file, when it changed, and its name, each ending with a zero, sorted.</summary>
+    /// <summary>
+    /// The sorted list of the source's files at the time the tree was complete. Each NUL-terminated entry identifies the file,
+    /// its change time and its name.
+    /// </summary>
     public string FilesOf(string name) => $"{Path}/{name}.files";
 
-    /// <summary>Names that rounds have looked at since. They may be newer or older than the list says.</summary>
+    /// <summary>
+    /// The names that rounds have processed since the tree was complete. These files may be newer or older than the file list
+    /// says.
+    /// </summary>
     public string TouchedOf(string name) => $"{Path}/{name}.touched";
 
     /// <summary>The tree that the next round changes.</summary>
@@ -75,10 +82,11 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Called before a round changes a tree, and on the disk before that: if the machine ends, what was copied may be lost, and the tree is compared as a whole in the next round.
+    /// Durably marks a tree as being modified, before a round changes it. If the machine crashes, copied data may be lost, so the
+    /// next round compares the entire tree.
     /// </summary>
-    /// <returns>Whether a round before has changed the tree and did not come to its end.</returns>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <returns>True if an earlier round changed the tree and did not finish.</returns>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public bool Open(string tree)
     {
         if (File.Exists(TouchedOf(tree)) && !File.Exists(BootFile))
@@ -87,7 +95,7 @@ internal sealed partial record StandbyFolder(string Path)
             File.Delete(TouchedOf(tree));
         }
 
-        // Where a tree was kept and is not any more, one is left over.
+        // After a pre-update copy is released, one tree is left over.
         foreach (var spare in _trees.Where(name => name != tree && name != Whole?.Tree && name != Kept?.Tree))
         {
             File.Delete(FilesOf(spare));
@@ -109,7 +117,7 @@ internal sealed partial record StandbyFolder(string Path)
 
     private string BootFile => $"{Work}/boot-{ProcessTable.BootId}";
 
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <exception cref="IOException">The folder could not be created.</exception>
     public void Make()
     {
         foreach (var folder in new[] { System.IO.Path.GetDirectoryName(System.IO.Path.GetDirectoryName(Path))!, System.IO.Path.GetDirectoryName(Path)!, Path })
@@ -131,25 +139,25 @@ internal sealed partial record StandbyFolder(string Path)
         }
     }
 
-    /// <summary>All of the tree is on the disk when this is called.</summary>
-    /// <exception cref="IOException">The disk refused.</exception>
-    /// <exception cref="IOException">A job makes the whole tree the home meanwhile.</exception>
+    /// <summary>Records a tree as the complete copy. The tree must already be flushed to disk.</summary>
+    /// <exception cref="IOException">The write failed, or a job is turning the current complete copy into the home.</exception>
     public void Note(WholeTree whole)
     {
         lock (_gate)
         {
             if (Whole is { Job: > 0 } taken)
             {
-                throw new IOException($"Job {taken.Job} makes this standby the home.");
+                throw new IOException($"Job {taken.Job} is turning this standby into the home.");
             }
 
             Write(whole with { Kept = Kept });
         }
     }
 
-    /// <summary>Keeps the whole tree as it is, from before an update.</summary>
-    /// <param name="version">Of the component, that is about to be tried.</param>
-    /// <param name="hasRun">Whether the version before it ran well. Otherwise the tree stays that was kept before that one.</param>
+    /// <summary>Preserves the complete tree as the pre-update copy.</summary>
+    /// <param name="version">The component version that is about to be deployed.</param>
+    /// <param name="hasRun">Whether the previous version ran successfully. If not, the existing pre-update copy is kept
+    /// instead.</param>
     public void Keep(long version, bool hasRun)
     {
         lock (_gate)
@@ -161,10 +169,12 @@ internal sealed partial record StandbyFolder(string Path)
         }
     }
 
-    /// <summary>The tree from before an update that is of this moment; null for none. One of another moment is from before another update.</summary>
+    /// <summary>
+    /// Returns the pre-update tree with this snapshot time, or null. A tree with a different time belongs to another update.
+    /// </summary>
     public string? KeptOf(long momentMs) => Kept is { } kept && kept.MomentMs == momentMs ? TreeOf(kept.Tree) : null;
 
-    /// <summary>The next round may change it again.</summary>
+    /// <summary>Releases the pre-update copy, so that the next round may reuse its tree.</summary>
     public void KeepNothing()
     {
         lock (_gate)
@@ -176,27 +186,28 @@ internal sealed partial record StandbyFolder(string Path)
         }
     }
 
-    /// <summary>From now on the whole tree is what the job gives to the instance, and no round changes that.</summary>
-    /// <exception cref="IOException">There is none.</exception>
+    /// <summary>Reserves the complete copy for a job that makes it the home. Rounds no longer replace it.</summary>
+    /// <exception cref="IOException">There is no complete copy.</exception>
     public WholeTree Take(long job)
     {
         lock (_gate)
         {
-            var taken = (Whole ?? throw new IOException("There is no whole copy.")) with { Job = job };
+            var taken = (Whole ?? throw new IOException("There is no complete copy.")) with { Job = job };
             Write(taken);
             return taken;
         }
     }
 
-    /// <summary>The tree that a job makes the home; null for none.</summary>
+    /// <summary>Returns the tree that the job reserved to become the home, or null.</summary>
     public string? TakenBy(long job) => Whole is { } whole && whole.Job == job ? TreeOf(whole.Tree) : null;
 
     /// <summary>
-    /// Gives the tree away that is not whole, for a copy of the home that goes on from it. It is the home of a round before the last one, and the next round makes it anew.
+    /// Moves the spare tree out to seed a new copy of the home. That tree has the data of the second-to-last round, and the next
+    /// round recreates it.
     /// </summary>
-    /// <param name="to">Where it is then.</param>
-    /// <param name="files">Where the list is then of what the source had.</param>
-    /// <returns>False where rounds have left none that is complete.</returns>
+    /// <param name="to">Destination of the tree.</param>
+    /// <param name="files">Destination of the tree's file list.</param>
+    /// <returns>False if there is no intact spare tree.</returns>
     public bool GiveFormer(string to, string files)
     {
         var tree = Next;
@@ -212,12 +223,13 @@ internal sealed partial record StandbyFolder(string Path)
     }
 
     /// <summary>
-    /// Puts the tree aside that the next round would change, where it has what the instance had before somebody gave it other data. There may be no other copy of that.
+    /// Moves aside the tree that the next round would overwrite, if it has the instance's data from before an operator replaced
+    /// that data. It may be the only copy.
     /// </summary>
-    /// <param name="until">How long it is kept.</param>
-    /// <param name="hasRoom">Whether the disk has room for one more copy of a folder.</param>
-    /// <returns>Where it is now; null where there is none, or no room for the next round beside it.</returns>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <param name="until">When the moved tree expires.</param>
+    /// <param name="hasRoom">Whether the disk has space for another copy of a folder.</param>
+    /// <returns>The new path. Null if there is no such tree, or no space for the next round next to it.</returns>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public string? PutReplacedAside(DateTimeOffset until, Func<string, bool> hasRoom)
     {
         var tree = Next;
@@ -226,7 +238,7 @@ internal sealed partial record StandbyFolder(string Path)
             return null;
         }
 
-        // One with an end was being put aside when the daemon ended.
+        // A tree that already has an expiry was being moved aside when the daemon exited.
         if (former.KeptUntil is null && (File.Exists(TouchedOf(tree)) || !File.Exists(FilesOf(tree)) || !hasRoom(TreeOf(whole.Tree))))
         {
             return null;
@@ -237,7 +249,10 @@ internal sealed partial record StandbyFolder(string Path)
         return CopyStore.PutAside(TreeOf(tree), Path[..^AgentPaths.StandbyMark.Length]);
     }
 
-    /// <summary>The job came to nothing. Owners may have changed for it, so the tree is compared as a whole when its turn comes.</summary>
+    /// <summary>
+    /// Releases the reservation of a job that did not succeed. The job may have changed owners, so the tree is fully compared the
+    /// next time it is used.
+    /// </summary>
     public void Free()
     {
         lock (_gate)
@@ -256,11 +271,11 @@ internal sealed partial record StandbyFolder(string Path)
     private sealed partial class NoteFormat : JsonSerializerContext;
 }
 
-/// <summary>The tree that is whole.</summary>
-/// <param name="MomentMs">It is the home as it was then, in the cluster's time.</param>
-/// <param name="HeldMs">For how long the instance stood still for it.</param>
-/// <param name="Job">The job that makes it the home; 0 for none.</param>
-/// <param name="Kept">Another one that no round changes; it may be the same.</param>
+/// <summary>The complete tree of a standby.</summary>
+/// <param name="MomentMs">Time of the snapshot, in cluster time.</param>
+/// <param name="HeldMs">How long the instance was frozen for the snapshot.</param>
+/// <param name="Job">The job that is making this tree the home, or 0.</param>
+/// <param name="Kept">The pre-update copy, which rounds do not change. It may be the same tree.</param>
 internal sealed record WholeTree(string Tree, long MomentMs, int HeldMs, long Job = 0, KeptTree? Kept = null)
 {
     /// <summary>The lineage of the instance when the round began.</summary>
@@ -270,7 +285,7 @@ internal sealed record WholeTree(string Tree, long MomentMs, int HeldMs, long Jo
     public long Term { get; init; }
 }
 
-/// <summary>A tree from before an update.</summary>
-/// <param name="MomentMs">As of the whole one.</param>
-/// <param name="Version">Of the component, that came then.</param>
+/// <summary>A tree preserved from before an update.</summary>
+/// <param name="MomentMs">Time of the snapshot, in cluster time.</param>
+/// <param name="Version">The component version that the update deployed.</param>
 internal sealed record KeptTree(string Tree, long MomentMs, long Version);

@@ -18,14 +18,16 @@ internal sealed record UserAccount(string Name, uint User, uint Group)
         {
             return SystemUser.Find(name) is { } user
                 ? new UserAccount(user.Name, user.Uid, user.Gid)
-                : throw new IOException($"There is no user {name} on this node. Make it ('useradd --system {name}'), or name another in the component file.");
+                : throw new IOException($"There is no user {name} on this node. Create it ('useradd --system {name}'), or name another in the component file.");
         }
     }
 
-    /// <summary>Number of the user that a folder belongs to.</summary>
+    /// <summary>Returns the user id of the folder's owner.</summary>
     public static uint OwnerOf(string folder) => Hosting.FileFacts.OfPath(folder)?.Owner ?? throw new IOException($"{folder} is gone.");
 
-    /// <summary>Gives a folder to the user that runs a component on this machine, where that is not the daemon's own. What is in it stays as it is.</summary>
+    /// <summary>
+    /// Makes the component's user the owner of the folder, if the component names one. The contents are not changed.
+    /// </summary>
     public static void Give(string folder, ComponentSpec spec)
     {
         if (spec is { User: { } user, Image: null })
@@ -35,8 +37,8 @@ internal sealed record UserAccount(string Name, uint User, uint Group)
     }
 
     /// <summary>
-    /// Gives a folder to the user, after its content if that is asked: whoever cannot enter the folder cannot change what is below while root works there.
-    /// Links themselves are changed, not their targets.
+    /// Makes this user the owner of the folder. Contents are changed first, so that the user cannot enter the folder and modify
+    /// them while root works there. Links are changed themselves and not followed.
     /// </summary>
     public void Own(string folder, bool withContents)
     {
@@ -46,7 +48,7 @@ internal sealed record UserAccount(string Name, uint User, uint Group)
         }
         else if (Hosting.Libc.ChangeOwner(folder, User, Group) != 0)
         {
-            throw new IOException($"{folder} could not be given to the user that the component runs as: {Hosting.Libc.LastError()}.");
+            throw new IOException($"The owner of {folder} could not be changed to the user that the component runs as: {Hosting.Libc.LastError()}.");
         }
     }
 }

@@ -2,37 +2,42 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Drivers;
 
-/// <summary>A short command that should run as instances do.</summary>
-/// <param name="Command">Absolute path of the program, then its arguments.</param>
-/// <param name="Environment">The whole environment.</param>
-/// <param name="User">Null for the daemon's own.</param>
-/// <param name="TimeoutMs">After this time it is killed with everything that it started.</param>
-/// <param name="Output">Path for its standard output.</param>
-/// <param name="Error">Path for its standard error.</param>
+/// <summary>A short-lived command that runs in the same way as instances.</summary>
+/// <param name="Command">Absolute path of the executable, followed by its arguments.</param>
+/// <param name="Environment">The complete environment.</param>
+/// <param name="User">Null for the daemon's user.</param>
+/// <param name="TimeoutMs">After this time the command and all its child processes are killed.</param>
+/// <param name="Output">Path for standard output.</param>
+/// <param name="Error">Path for standard error.</param>
 public sealed record CommandOrder(
     IReadOnlyList<string> Command, IReadOnlyDictionary<string, string> Environment, string WorkingDirectory, string? User, int TimeoutMs, string Output, string Error)
 {
-    /// <summary>The run whose container it runs in, with a program and an environment of that; null for the machine itself.</summary>
+    /// <summary>
+    /// The run in whose container the command executes, using that container's executables and environment. Null to execute on
+    /// the host.
+    /// </summary>
     public (InstanceId Instance, long Run)? Inside { get; init; }
 
-    /// <summary>Path that its standard input is read from; null for none.</summary>
+    /// <summary>Path for standard input, or null for none.</summary>
     public string? Input { get; init; }
 
-    /// <summary>In a container: it gets a terminal of this size, and both outputs are one. Null for none.</summary>
+    /// <summary>
+    /// Terminal size for a command in a container, or null for no terminal. A terminal merges standard output and standard error.
+    /// </summary>
     public (int Columns, int Rows)? Terminal { get; init; }
 
-    /// <summary>On the machine itself, of its own.</summary>
+    /// <summary>Resource limits for a command on the host.</summary>
     public ResourceLimits Limits { get; init; } = ResourceLimits.None;
 
-    /// <summary>Gets what can be said to the command while it runs. Null for nothing.</summary>
+    /// <summary>Optional callback that receives a handle for controlling the running command.</summary>
     public Action<RunningCommand>? Begun { get; init; }
 }
 
-/// <summary>What can be said to a command while it runs. Nothing happens when it has ended, or its driver is too old for that.</summary>
-/// <param name="SignalAsync">A signal for it and all that it started.</param>
-/// <param name="ResizeAsync">Columns and rows of its terminal.</param>
+/// <summary>Controls a running command. Calls have no effect if the command has exited or the driver is too old.</summary>
+/// <param name="SignalAsync">Sends a signal to the command and all its child processes.</param>
+/// <param name="ResizeAsync">Sets the columns and rows of the terminal.</param>
 public sealed record RunningCommand(Func<int, Task> SignalAsync, Func<int, int, Task> ResizeAsync);
 
-/// <summary>How a command ended.</summary>
-/// <param name="ExitCode">Null when it was killed at its timeout.</param>
+/// <summary>The result of a command.</summary>
+/// <param name="ExitCode">Null if the command was killed at its timeout.</param>
 public sealed record CommandEnd(int? ExitCode);

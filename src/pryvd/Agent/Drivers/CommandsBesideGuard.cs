@@ -7,22 +7,23 @@ using Pryvd.Guard.Containers;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// Runs commands in containers in place of a guard that is older than this daemon: such a guard would give them all rights on the machine, or no terminal. The next guard runs them itself.
+/// Runs commands in containers directly while the guard is older than this daemon. An old guard would give them full privileges
+/// on the machine, or no terminal. A current guard runs them itself.
 /// </summary>
 internal sealed class CommandsBesideGuard
 {
     private static long _begun;
 
-    // Their engine has not answered yet.
+    // Commands that the engine has not answered yet.
     private readonly ConcurrentDictionary<ContainerCommand, string> _doubtful = [];
 
-    /// <param name="run">In whose container.</param>
-    /// <exception cref="DriverException">The engine refused or did not answer.</exception>
+    /// <summary>Runs the command in the container of the given run.</summary>
+    /// <exception cref="DriverException">The engine rejected the command or did not respond.</exception>
     public async Task<CommandEnd> RunAsync(CommandOrder order, GuardRun run, CancellationToken cancel)
     {
         if (_doubtful.Values.Count(place => place == run.Container) >= ContainerCommands.MostDoubtful)
         {
-            throw new DriverException($"The container engine at {run.Engine} has not answered the commands before this one.") { IsEngineSilent = true };
+            throw new DriverException($"The container engine at {run.Engine} has not answered the previous commands.") { IsEngineSilent = true };
         }
 
         var mark = string.Create(CultureInfo.InvariantCulture, $"{MarkedCommands.Variable}={Environment.ProcessId}.inside.{Interlocked.Increment(ref _begun)}");

@@ -3,8 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Drivers;
 
-/// <summary>Does not touch the driver until it is needed, so that a node without components has no guard.</summary>
-/// <param name="inner">The driver.</param>
+/// <summary>Defers using the driver until it is needed, so that a node without components does not start a guard.</summary>
 /// <param name="folder">Exists once the driver has run anything on this node.</param>
 internal sealed class DriverWhenNeeded(IDriver inner, string folder) : IDriver
 {
@@ -30,7 +29,7 @@ internal sealed class DriverWhenNeeded(IDriver inner, string folder) : IDriver
 
     public async Task<CommandEnd?> RunAsync(CommandOrder order, CancellationToken ct)
     {
-        // Nobody else runs one that reads.
+        // Only the driver can run a command that has standard input.
         if (order.Input is not null)
         {
             _needed.TrySetResult();

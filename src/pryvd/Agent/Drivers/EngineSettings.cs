@@ -4,7 +4,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Drivers;
 
-/// <summary>Says what a container gets beside the usual in the words of the engine's interface, so that the guard needs to know none of it.</summary>
+/// <summary>
+/// Translates a container's extra settings into the engine's API format, so that the guard does not need to know them.
+/// </summary>
 internal static class EngineSettings
 {
     private const string OpenPaths = "systempaths=unconfined";
@@ -54,7 +56,7 @@ internal static class EngineSettings
         ["storage_opt"] = (_, host, texts) => host["StorageOpt"] = Pairs(texts),
     };
 
-    /// <summary>A part of the request that makes the container; empty for nothing.</summary>
+    /// <summary>Returns a JSON fragment of the container creation request, or an empty string if there are no settings.</summary>
     public static string Of(IReadOnlyDictionary<string, IReadOnlyList<string>> settings)
     {
         if (settings.Count == 0)
@@ -72,7 +74,7 @@ internal static class EngineSettings
         return body.ToJsonString();
     }
 
-    /// <summary>What the command line of docker makes of an option that engines do not know themselves.</summary>
+    /// <summary>Engines do not know systempaths=unconfined, so it is translated as the docker CLI does.</summary>
     private static void Confine(JsonObject body, JsonObject host, IReadOnlyList<string> texts)
     {
         host["SecurityOpt"] = Texts(texts.Where(text => text != OpenPaths));

@@ -9,8 +9,8 @@ using Pryvd.Guard.Serving;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// One connection to a guard. It carries many calls at a time, answered in any order, and the ends of runs as they happen. Once it is lost it stays
-/// lost, and all its calls fail.
+/// One connection to a guard. It carries concurrent calls, which are answered in any order, and notifications of exited runs. A
+/// lost connection is not reopened, and all its calls fail.
 /// </summary>
 internal sealed class GuardConnection : IAsyncDisposable
 {
@@ -34,17 +34,17 @@ internal sealed class GuardConnection : IAsyncDisposable
 
     public bool IsLost => _isLost;
 
-    /// <summary>The version of the guard's protocol (<see cref="GuardFrames.Version"/> of its program).</summary>
+    /// <summary>The guard's protocol version (its <see cref="GuardFrames.Version"/>).</summary>
     public uint Version { get; private set; }
 
-    /// <summary>The release of its program.</summary>
+    /// <summary>The release of the guard's executable.</summary>
     public string Release { get; private set; } = "";
 
-    /// <summary>Ends of runs and changes of containers after a watch; completes when the connection is lost.</summary>
+    /// <summary>Exits of runs and changes of containers, after a watch request. Completes when the connection is lost.</summary>
     public ChannelReader<GuardRun> Ends => _ends.Reader;
 
-    /// <summary>Null when nobody listens there.</summary>
-    /// <exception cref="DriverException">The listener is no guard that this daemon can talk to.</exception>
+    /// <summary>Returns null if nothing listens on the socket.</summary>
+    /// <exception cref="DriverException">The listener is not a compatible guard.</exception>
     public static async Task<GuardConnection?> TryOpenAsync(string path, CancellationToken ct)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -67,7 +67,7 @@ internal sealed class GuardConnection : IAsyncDisposable
         }
         catch (GuardLostException)
         {
-            // It was ending: a process accepts connections until its last moment.
+            // The guard was exiting: a process accepts connections until it is gone.
             await connection.DisposeAsync().ConfigureAwait(false);
             return null;
         }
@@ -79,7 +79,7 @@ internal sealed class GuardConnection : IAsyncDisposable
     }
 
     /// <exception cref="GuardLostException">The connection was lost; the call may have been carried out.</exception>
-    /// <exception cref="DriverException">The guard refused, or does not answer.</exception>
+    /// <exception cref="DriverException">The guard rejected the call or did not respond.</exception>
     public Task<GuardReply> CallAsync(GuardRequest request, CancellationToken ct) => CallAsync(request, TimeSpan.Zero, ct);
 
     /// <param name="lasts">How long the request itself may take.</param>
@@ -121,7 +121,7 @@ internal sealed class GuardConnection : IAsyncDisposable
         var frame = GuardFrames.Of(request);
         if (frame.Length > GuardFrames.MostBytes)
         {
-            throw new DriverException($"The order has {frame.Length} bytes, at most {GuardFrames.MostBytes} are possible: shorten its environment or its arguments.");
+            throw new DriverException($"The request has {frame.Length} bytes, but the limit is {GuardFrames.MostBytes}: shorten its environment or its arguments.");
         }
 
         var answer = new TaskCompletionSource<GuardReply>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -173,10 +173,10 @@ internal sealed class GuardConnection : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException or InvalidProtocolBufferException)
         {
-            // The connection is lost; waiting callers are told below.
+            // The connection is lost. Pending calls are failed below.
         }
 
-        // Set before anybody is told, so that a caller that tries again takes a new connection.
+        // Set before callers are notified, so that a retry opens a new connection.
         _isLost = true;
         _ends.Writer.Complete();
         await _stream.DisposeAsync().ConfigureAwait(false);

@@ -7,7 +7,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Drivers;
 
-/// <summary>Runs instances under the guard of this node's data folder, as its children or as units of systemd. Starts a guard when none answers.</summary>
+/// <summary>
+/// Runs instances through the guard of this node's data folder, as the guard's children or as systemd units. Starts a guard if
+/// none responds.
+/// </summary>
 public sealed class GuardDriver : IDriver, IAsyncDisposable
 {
     /// <summary>How long a hold waits for another one to end. The guard ends every hold after a minute.</summary>
@@ -24,26 +27,27 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     private GuardConnection? _connection;
     private volatile string _release = GuardProcess.Release;
 
-    /// <summary>A connection for commands only, so that hanging commands delay no other call.</summary>
+    /// <summary>A separate connection for commands, so that hanging commands do not delay other calls.</summary>
     private GuardConnection? _commands;
 
     private readonly CommandsBesideGuard _beside = new();
 
-    /// <param name="dataDir">The daemon's data folder.</param>
     public GuardDriver(string dataDir)
         : this(dataDir, GuardLauncher.OwnProgram)
     {
     }
 
-    /// <param name="dataDir">The daemon's data folder.</param>
-    /// <param name="program">The command that runs pryvd.</param>
+    /// <param name="program">The command line that runs pryvd.</param>
     internal GuardDriver(string dataDir, IReadOnlyList<string> program)
     {
         _folder = GuardFolder.In(dataDir);
         _launcher = new GuardLauncher(program, Path.GetFullPath(dataDir));
     }
 
-    /// <summary>The release of a guard that outlived an upgrade or a way back; null while it is this program's own, or unknown.</summary>
+    /// <summary>
+    /// The release of a guard that kept running through an upgrade or downgrade. Null if it matches this executable or is
+    /// unknown.
+    /// </summary>
     public string? OtherRelease => _release == GuardProcess.Release ? null : _release;
 
     public async Task<IReadOnlyList<DriverInstance>> ListAsync(CancellationToken ct)
@@ -56,7 +60,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     {
         if ((order.Instance.Part.Length > 0 || order.Capabilities.Count > 0 || order.Container is { Settings.Count: > 0 }) && (await ConnectionAsync(ct).ConfigureAwait(false)).Version < GuardFrames.WithParts)
         {
-            throw new DriverException("The guard of this node is older than its daemon and runs neither instances with parts or capabilities nor containers with settings of their own. Restart pryvd-guard when its leased instances may stop, or the node: 'pryvd node roll --reboot'.");
+            throw new DriverException("The guard of this node is older than its daemon and does not support instances with parts or capabilities, or containers with custom settings. Restart pryvd-guard when its leased instances may stop, or the node: 'pryvd node roll --reboot'.");
         }
 
         if (NewIn(order) is { } lacking && (await ConnectionAsync(ct).ConfigureAwait(false)).Version < GuardFrames.WithOwnSettings)
@@ -64,10 +68,10 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
             throw new DriverException($"The guard of this node is older than its daemon and {lacking}. Restart pryvd-guard when its leased instances may stop, or the node: 'pryvd node roll --reboot'.");
         }
 
-        // Whoever may set variables must not give a unit other settings.
+        // A user who can set variables must not be able to inject other settings into a unit.
         if (order.Unit.FirstOrDefault(line => line.AsSpan().IndexOfAny("\0\n\r") >= 0 || line.EndsWith('\\')) is { } broken)
         {
-            throw new DriverException($"The unit's setting {broken.Split('=')[0]} names a variable whose value has several lines, or a backslash at its end, and a setting has one line. Correct the variable, or give its value in a file under 'files'.");
+            throw new DriverException($"The unit setting {broken.Split('=')[0]} must fit on one line, but it uses a variable whose value has several lines or ends with a backslash. Correct the variable, or put its value in a file under 'files'.");
         }
 
         var reply = await CallAsync(() => GuardMessages.RequestOf(order), ct).ConfigureAwait(false);
@@ -79,7 +83,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         var signal = PosixSignals.NumberOf(stop.Signal);
         if (signal == 0)
         {
-            throw new DriverException($"'{stop.Signal}' is no signal; SIGTERM, SIGINT and SIGQUIT are the usual ones.");
+            throw new DriverException($"'{stop.Signal}' is not a signal; SIGTERM, SIGINT and SIGQUIT are the usual ones.");
         }
 
         return CallAsync(
@@ -121,7 +125,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
 
         if (connection.Version < GuardFrames.WithContainers && order.Inside is not null)
         {
-            throw new DriverException("The guard of this node is older than its daemon and runs no commands in containers. Restart pryvd-guard when its leased instances may stop.");
+            throw new DriverException("The guard of this node is older than its daemon and cannot run commands in containers. Restart pryvd-guard when its leased instances may stop.");
         }
 
         if (connection.Version < (order.Begun is null ? GuardFrames.WithConfinement : GuardFrames.WithTerminals) && order.Inside is not null)
@@ -131,7 +135,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
 
         if (connection.Version < GuardFrames.WithInput && order.Input is not null)
         {
-            throw new DriverException("The guard of this node is older than its daemon and runs no commands that read. Restart pryvd-guard when its leased instances may stop.");
+            throw new DriverException("The guard of this node is older than its daemon and cannot run commands that read standard input. Restart pryvd-guard when its leased instances may stop.");
         }
 
         var request = new GuardRequest { Command = GuardMessages.CommandOf(order) };
@@ -191,7 +195,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
         catch (GuardLostException e)
         {
-            throw new DriverException("The guard was lost, and what it held goes on.", e);
+            throw new DriverException("The guard was lost, and the processes that it had frozen have resumed.", e);
         }
     }
 
@@ -200,7 +204,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
 
     public async IAsyncEnumerable<DriverInstance> WatchAsync([EnumeratorCancellation] CancellationToken ct)
     {
-        // Each watcher has its own connection, so that it is told of each end.
+        // Each watcher has its own connection, so that it receives every exit.
         await using var connection = await OpenAsync(ct).ConfigureAwait(false);
         await WatchOn(connection, ct).ConfigureAwait(false);
         await foreach (var ended in connection.Ends.ReadAllAsync(ct).ConfigureAwait(false))
@@ -209,7 +213,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
     }
 
-    /// <summary>Disconnects from the guard, which goes on with everything that it runs.</summary>
+    /// <summary>Disconnects from the guard. The guard and its runs keep running.</summary>
     public async ValueTask DisposeAsync()
     {
         foreach (var connection in new[] { _connection, _commands }.OfType<GuardConnection>())
@@ -246,11 +250,11 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
         catch (GuardLostException)
         {
-            // The ends are then complete at once, which tells the watcher.
+            // The channel of exits completes immediately, which tells the watcher that the guard was lost.
         }
     }
 
-    // Calls do nothing when their effect is already there, so one that was interrupted is repeated.
+    // Calls are idempotent, so an interrupted call is retried once.
     private async Task<GuardReply> CallAsync(Func<GuardRequest> request, CancellationToken ct)
     {
         try
@@ -314,7 +318,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
         catch (Exception failure) when (failure is GuardLostException or DriverException)
         {
-            return new HeldTime(TimeSpan.Zero, $"nobody knows whether they stood still all the time: {failure.Message}");
+            return new HeldTime(TimeSpan.Zero, $"it is unknown whether the processes stayed frozen the whole time: {failure.Message}");
         }
     }
 
@@ -328,11 +332,11 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
         catch (Exception failure) when (failure is GuardLostException or DriverException)
         {
-            // The command has ended with the connection, or ends at its timeout; or the guard is too old for this.
+            // Either the command ended with the connection or will end at its timeout, or the guard is too old for this request.
         }
     }
 
-    // Two watchers and a caller may arrive at the same time. One of them starts the guard.
+    // Two watchers and a caller may connect at the same time. The lock ensures that only one starts the guard.
     private async Task<GuardConnection> OpenAsync(CancellationToken ct)
     {
         await _opening.WaitAsync(ct).ConfigureAwait(false);
@@ -346,7 +350,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         }
     }
 
-    // A guard that systemd runs is waited for. Another one would belong to this daemon and stop with its unit.
+    // Waits for a guard that systemd manages. A guard started by this daemon would be stopped with the daemon's unit.
     private async Task<GuardConnection?> FindAsync(CancellationToken ct)
     {
         for (var waited = TimeSpan.Zero; ; waited += SupervisorPace)

@@ -5,8 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// Ends a guard with everything that it runs. A daemon that stops leaves its components running (invariant 9), but they should end with a cluster
-/// that was started for a trial.
+/// Stops a guard and all its runs. Instances normally outlive the daemon (invariant 9), but they should stop together with a
+/// development cluster.
 /// </summary>
 public static class GuardEnding
 {
@@ -14,7 +14,10 @@ public static class GuardEnding
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
     private static readonly StopPolicy Stop = new("SIGTERM", 3_000);
 
-    /// <summary>Ends all runs of the node's guard, then the guard. Does nothing when there is none. Returns what may still run, or null.</summary>
+    /// <summary>
+    /// Stops all runs of the node's guard, then the guard itself. Does nothing if there is no guard. Returns a warning if
+    /// something may still be running, or null.
+    /// </summary>
     public static async Task<string?> RunAsync(string dataDir)
     {
         var folder = GuardFolder.In(dataDir);

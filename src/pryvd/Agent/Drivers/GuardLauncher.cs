@@ -6,34 +6,37 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Agent.Drivers;
 
 /// <summary>
-/// Starts a guard that is no child of this process. It has a session of its own and another parent, so it outlives the daemon and the terminal. Where
-/// systemd runs the guard as a unit, the daemon connects to that one and never starts its own.
+/// Starts a guard that is not a child of this process. The guard has its own session and another parent, so it outlives the
+/// daemon and the terminal. If systemd runs the guard as a unit, the daemon connects to that guard and never starts its own.
 /// </summary>
-/// <param name="program">The command that runs pryvd: a path, and arguments before the verb if there are any.</param>
+/// <param name="program">The command line that runs pryvd: a path, and any arguments before the verb.</param>
 internal sealed class GuardLauncher(IReadOnlyList<string> program, string dataDir)
 {
     private const int PatienceMs = 15_000;
     private const string RuntimeVariable = "DOTNET_ROOT";
     private static readonly string[] _setsid = ["/usr/bin/setsid", "/bin/setsid"];
 
-    // The runtime reads these when it starts: one small heap, no thread for collections, no recompilation.
+    // .NET runtime settings that keep the guard small: one small heap, no background GC thread, no recompilation.
     private static readonly string[] _smallness =
         ["DOTNET_gcConcurrent=0", "DOTNET_TieredPGO=0", "DOTNET_GCHeapHardLimit=0x8000000", "DOTNET_GCgen0size=0x80000"];
 
-    /// <summary>Where the units of systemd mount the program. Each unit keeps the file with which it began, and the guard's may be old.</summary>
+    /// <summary>
+    /// Where the systemd units bind-mount the executable. Each unit keeps the file that it started with, so the guard's may be
+    /// outdated.
+    /// </summary>
     private const string Mounted = "/run/pryvd/program/";
 
-    /// <summary>This program itself, as other processes find it.</summary>
+    /// <summary>The command line with which other processes can run this executable.</summary>
     public static IReadOnlyList<string> OwnProgram => Environment.ProcessPath is { } path && Path.GetFileNameWithoutExtension(path) != "dotnet"
         ? [path.StartsWith(Mounted, StringComparison.Ordinal) ? $"/usr/bin/{path[Mounted.Length..]}" : path]
         : ["dotnet", Path.Combine(AppContext.BaseDirectory, "pryvd.dll")];
 
-    /// <summary>What it needs where its runtime is not installed for the whole machine.</summary>
+    /// <summary>The environment that pryvd needs if the .NET runtime is not installed system-wide.</summary>
     public static IEnumerable<KeyValuePair<string, string>> OwnEnvironment =>
         Environment.GetEnvironmentVariable(RuntimeVariable) is { Length: > 0 } runtime ? [KeyValuePair.Create(RuntimeVariable, runtime)] : [];
 
-    /// <summary>Returns when the guard is ready.</summary>
-    /// <exception cref="DriverException">The guard did not start; the message says why.</exception>
+    /// <summary>Starts the guard and waits until it is ready.</summary>
+    /// <exception cref="DriverException">The guard did not start.</exception>
     public Task StartAsync(CancellationToken ct) => Task.Run(Start, ct);
 
     private void Start()
@@ -56,7 +59,8 @@ internal sealed class GuardLauncher(IReadOnlyList<string> program, string dataDi
         }
     }
 
-    // setsid forks once more and ends, so that the guard is no child of this process. Only these three files are passed on.
+    // setsid forks again and exits, so the guard is not a child of this process. Only the three standard file descriptors are
+    // inherited.
     private void Spawn(int words)
     {
         if (_setsid.FirstOrDefault(File.Exists) is not { } setsid)

@@ -4,19 +4,22 @@ using Pryvd.Agent.Runner;
 
 namespace Pryvd.Agent.Facts;
 
-/// <summary>A program of this machine that tells the daemon something. It runs with the daemon's rights, so nobody else may be able to change it.</summary>
+/// <summary>
+/// Runs a local executable whose output the daemon reads. It runs with the daemon's privileges, so it must not be writable by
+/// other users.
+/// </summary>
 internal static class FactProgram
 {
     public const UnixFileMode ForeignWrite = UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
 
     private static readonly Dictionary<string, string> Environment = new() { ["PATH"] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin" };
 
-    /// <param name="driver">Runs it; null when this daemon runs it itself.</param>
-    /// <param name="command">The path of the program, and its arguments.</param>
-    /// <param name="timeout">It is killed after this.</param>
-    /// <param name="maxOutput">In bytes; the rest is dropped.</param>
-    /// <param name="cancel">Kills it.</param>
-    /// <returns>What it printed; and what went wrong, to print after its name, or null.</returns>
+    /// <summary>Runs the command and captures its output.</summary>
+    /// <param name="driver">If null, the daemon runs the command itself.</param>
+    /// <param name="command">Path of the executable, followed by its arguments.</param>
+    /// <param name="timeout">The command is killed after this time.</param>
+    /// <param name="maxOutput">In bytes; the rest is discarded.</param>
+    /// <returns>The output, and an error phrase to print after the command's name, or null.</returns>
     public static async Task<(string Output, string? Problem)> RunAsync(IDriver? driver, IReadOnlyList<string> command, TimeSpan timeout, int maxOutput, CancellationToken cancel)
     {
         try
@@ -30,8 +33,8 @@ internal static class FactProgram
             return (outcome.Output, outcome.ExitCode switch
             {
                 0 => null,
-                { } code => $"ended with exit code {code}",
-                null => $"did not end within {timeout.TotalSeconds:0.#} s and was killed",
+                { } code => $"exited with code {code}",
+                null => $"did not finish within {timeout.TotalSeconds:0.#} s and was killed",
             });
         }
         catch (Exception failure) when (failure is Win32Exception or DriverException or IOException or UnauthorizedAccessException)

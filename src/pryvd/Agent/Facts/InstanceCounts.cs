@@ -2,10 +2,12 @@ using System.Collections.Concurrent;
 
 namespace Pryvd.Agent.Facts;
 
-/// <summary>What happened to instances of this node since the daemon started, by component: for metrics.</summary>
+/// <summary>Per-component counters of starts and checks on this node since the daemon started, for metrics.</summary>
 internal sealed class InstanceCounts
 {
-    /// <summary>As many as a cluster holds. Components come and go, so all begin anew when there were more.</summary>
+    /// <summary>
+    /// The maximum that a cluster can have. Deleted components accumulate, so all counters are reset at this limit.
+    /// </summary>
     private const int MostComponents = 1_000;
 
     private readonly ConcurrentDictionary<string, Count> _counts = new(StringComparer.Ordinal);

@@ -5,13 +5,13 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Agent.Facts;
 
-/// <summary>What this machine needs a person for, and only it can see.</summary>
+/// <summary>Detects conditions on this machine that need an operator and that other nodes cannot see.</summary>
 internal static class MachineLook
 {
-    /// <summary>Debian's packages make it when they need a reboot.</summary>
+    /// <summary>Debian packages create this file when they need a reboot.</summary>
     private const string RebootFile = "/run/reboot-required";
 
-    /// <summary>A few rounds may fail without harm, and one may take long.</summary>
+    /// <summary>A few standby rounds may fail or run long without harm.</summary>
     private const int MissedRounds = 3;
 
     private static readonly TimeSpan LeastAge = TimeSpan.FromMinutes(5);
@@ -21,9 +21,10 @@ internal static class MachineLook
 
     private static readonly TimeSpan Soon = TimeSpan.FromDays(14);
 
-    /// <param name="session">Null between two memberships.</param>
-    /// <param name="parts">Of the agent; null between two sessions.</param>
-    /// <param name="dashboardUntil">When the certificate of the dashboard ends; null where it has none.</param>
+    /// <summary>Returns the current warnings.</summary>
+    /// <param name="session">Null while the node has no session.</param>
+    /// <param name="parts">Null while the agent is between sessions.</param>
+    /// <param name="dashboardUntil">Expiry of the dashboard's certificate, or null if it has none.</param>
     public static IEnumerable<NodeWarning> Of(ClusterSession? session, AgentParts? parts, DateTimeOffset? dashboardUntil)
     {
         if (File.Exists(RebootFile))
@@ -85,7 +86,9 @@ internal static class MachineLook
                select new NodeWarning(NodeWarningKind.FrequentCrashes, $"{assignment.Instance}");
     }
 
-    /// <summary>While the home is not heard nobody can copy it, and its node is named for that.</summary>
+    /// <summary>
+    /// Skips instances whose home node is unresponsive: they cannot be copied, and that node has its own alert.
+    /// </summary>
     private static IEnumerable<InstanceId> OldStandbys(ClusterSession session, AgentParts parts)
     {
         var state = session.Store.Read().State;

@@ -3,14 +3,16 @@ using Pryvd.Agent.Core;
 
 namespace Pryvd.Agent.Facts;
 
-/// <summary>Measures the capacity and the load of this machine. It reads from the kernel, no more often than reports are sent.</summary>
-/// <param name="dataDir">Its disk is measured.</param>
+/// <summary>Measures the capacity and load of this machine. Reads from the kernel at most once per report.</summary>
+/// <param name="dataDir">The folder whose disk is measured.</param>
 internal sealed class NodeMeter(string dataDir)
 {
     private const double SpareMemory = 0.10;
     private const double SpareDisk = 0.05;
 
-    /// <summary>The lowest score for busy processors. They can be shared, so such a node still takes instances when there is no better one.</summary>
+    /// <summary>
+    /// The lowest score caused by CPU load. CPUs can be shared, so a busy node still gets instances if there is no better one.
+    /// </summary>
     private const double LeastForLoad = 0.1;
 
     /// <summary>Scores change in steps, so that small changes of the load are not reported.</summary>
@@ -25,10 +27,10 @@ internal sealed class NodeMeter(string dataDir)
             Environment.ProcessorCount * 1_000, (int)(memory.TotalKb >> 10), disk.AvailableFreeSpace >> 20, Math.Min(own, scoreOfPlugins ?? own), tags);
     }
 
-    /// <summary>100 while processors, memory and disk have reserves; 0 when memory or disk has nothing left.</summary>
-    /// <param name="load">Processes that want to run, per processor.</param>
-    /// <param name="memory">Part that is available.</param>
-    /// <param name="disk">Part that is free.</param>
+    /// <summary>Returns 100 while CPU, memory and disk have headroom, and 0 when memory or disk is exhausted.</summary>
+    /// <param name="load">Runnable processes per CPU.</param>
+    /// <param name="memory">Fraction of memory available.</param>
+    /// <param name="disk">Fraction of the disk free.</param>
     internal static int Score(double load, double memory, double disk)
     {
         var worst = Math.Min(Math.Min(Math.Max(2 - load, LeastForLoad), memory / SpareMemory), disk / SpareDisk);

@@ -5,11 +5,11 @@ using Pryvd.Agent.Drivers;
 namespace Pryvd.Agent.Facts;
 
 /// <summary>
-/// Runs the executables of a folder that describe this node (O7). Each prints lines <c>key=value</c>, which become tags. The key <c>score</c>, 0 to
-/// 100, lowers the node's score. A plugin that fails keeps its last answer.
+/// Runs the executables in a folder that describe this node (O7). Each prints <c>key=value</c> lines, which become tags. The key
+/// <c>score</c>, 0 to 100, lowers the node's score. If a plugin fails, its last result stays in effect.
 /// </summary>
-/// <param name="folder">The folder and its content must belong to the daemon's user, and nobody else may write to them.</param>
-/// <param name="warn">Called once for each problem.</param>
+/// <param name="folder">The folder and its contents must belong to the daemon's user and must not be writable by others.</param>
+/// <param name="warn">Called once for each distinct error.</param>
 internal sealed partial class TagPlugins(string folder, Action<string> warn)
 {
     public const int MostPlugins = 32;
@@ -22,13 +22,13 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
     private readonly Dictionary<string, IReadOnlyDictionary<string, string>> _said = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _warned = new(StringComparer.Ordinal);
 
-    /// <summary>Runs them; null when this daemon runs them itself.</summary>
+    /// <summary>Runs the plugins. If null, the daemon runs them itself.</summary>
     public IDriver? Driver { get; init; }
 
-    /// <summary>Each plugin is killed after this.</summary>
+    /// <summary>A plugin is killed after this time.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The tags of all plugins in the order of their names; later ones win.</summary>
+    /// <summary>The tags of all plugins. On a conflict, the plugin whose name sorts last wins.</summary>
     public IReadOnlyDictionary<string, string> Tags => _said.OrderBy(p => p.Key, StringComparer.Ordinal).SelectMany(p => p.Value)
         .Where(t => t.Key != ScoreKey).GroupBy(t => t.Key, StringComparer.Ordinal).OrderBy(g => g.Key, StringComparer.Ordinal).Take(MostTags)
         .ToDictionary(g => g.Key, g => g.Last().Value, StringComparer.Ordinal);
@@ -38,7 +38,7 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
 
     public PluginWords Words => new(Tags, Score);
 
-    /// <summary>Runs all of them, one after the other.</summary>
+    /// <summary>Runs all plugins sequentially.</summary>
     public async Task AskAsync(CancellationToken cancel)
     {
         var plugins = Find();
@@ -51,7 +51,7 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
         {
             if (await AskAsync(plugin, cancel).ConfigureAwait(false) is { } problem)
             {
-                Warn(plugin, $"The tag plugin {plugin} {problem}. Its last answer still counts.");
+                Warn(plugin, $"The tag plugin {plugin} {problem}. Its last result stays in effect.");
             }
             else
             {
@@ -68,7 +68,7 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            Warn(folder, $"The folder {folder} of tag plugins cannot be read: {failure.Message} Their last answers still count.");
+            Warn(folder, $"The folder {folder} of tag plugins cannot be read: {failure.Message} Their last results stay in effect.");
             return [.. _said.Keys];
         }
     }
@@ -95,7 +95,7 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
         return [.. programs.Take(MostPlugins)];
     }
 
-    /// <summary>Runs one plugin; returns the problem, or null.</summary>
+    /// <summary>Runs one plugin. Returns an error, or null.</summary>
     private async Task<string?> AskAsync(string plugin, CancellationToken cancel)
     {
         var (output, problem) = await FactProgram.RunAsync(Driver, [plugin], Timeout, MaxOutput, cancel).ConfigureAwait(false);
@@ -123,7 +123,7 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
     private static partial Regex Tag();
 }
 
-/// <summary>The last answers of all plugins.</summary>
+/// <summary>The latest results of all plugins.</summary>
 internal sealed record PluginWords(IReadOnlyDictionary<string, string> Items, int? Score)
 {
     public static readonly PluginWords None = new(new Dictionary<string, string>(), null);

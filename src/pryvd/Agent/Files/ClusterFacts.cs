@@ -5,9 +5,10 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Files;
 
 /// <summary>
-/// What instances of this node can be configured with, as of one state. Each list is made once for all of them, and only when a template asks for it.
+/// The cluster data available to the templates of this node's instances, for one state. Each list is built lazily and shared by
+/// all instances.
 /// </summary>
-/// <param name="former">Of the round before; null for the first.</param>
+/// <param name="former">The data of the previous round, or null for the first.</param>
 internal sealed class ClusterFacts(ClusterState state, AgentSelf self, ClusterFacts? former)
 {
     private readonly string _group = state.Nodes.Find(self.Node)?.Group ?? "";
@@ -20,13 +21,13 @@ internal sealed class ClusterFacts(ClusterState state, AgentSelf self, ClusterFa
 
     public string Group => _group;
 
-    /// <summary>The variable as the component sees it on this node; null when it is not set.</summary>
+    /// <summary>Resolves a variable for a component on this node. Returns null if it is not set.</summary>
     public ExtraVar? Variable(string component, string key) => VarResolution.Find(state.Vars, self.Name, _group, component, key);
 
-    /// <summary>Of a copy of an instance; null where there is one alone.</summary>
+    /// <summary>Returns the role of a replica, or null if the instance is not replicated.</summary>
     public RoleFacts? RoleOf(Assignment order) => RoleFacts.Of(state, order);
 
-    /// <summary>The instances of a component that are to run, in their order; none for one that there is not.</summary>
+    /// <summary>Returns the wanted instances of a component in order. Empty if the component does not exist.</summary>
     public SeenList<SeenInstance> Instances(string component)
     {
         if (!_instances.TryGetValue(component, out var seen))
@@ -44,7 +45,7 @@ internal sealed class ClusterFacts(ClusterState state, AgentSelf self, ClusterFa
     /// <summary>Host names with the healthy instances behind them.</summary>
     public SeenList<Route> Routes => _routes ??= _before.Routes = SeenList<Route>.Of([.. RouteTable.Of(state)], _before.Routes, FactValues.Of);
 
-    /// <summary>Whether nothing of it can differ in the other state.</summary>
+    /// <summary>Whether this data is certainly still valid for the other state.</summary>
     public bool IsOf(ClusterState other) =>
         ReferenceEquals(state.Vars, other.Vars) && ReferenceEquals(state.Nodes, other.Nodes) && ReferenceEquals(state.Running, other.Running);
 
@@ -52,7 +53,7 @@ internal sealed class ClusterFacts(ClusterState state, AgentSelf self, ClusterFa
         held.Instance.ToString(), held.Instance.Component, held.Instance.Ordinal, node.Name, node.Datacenter, node.Host,
         (state.Running.StatusOf(held)?.State ?? InstanceState.Pending).Word(), RouteTable.IsServing(state, held, node), held.Ports, held.Role);
 
-    /// <summary>The last lists of all rounds: an equal one is the same object again.</summary>
+    /// <summary>Caches the latest lists across rounds, so that an unchanged list keeps its object identity.</summary>
     private sealed class SeenBefore
     {
         public Dictionary<string, SeenList<SeenInstance>> Instances { get; } = new(StringComparer.Ordinal);

@@ -8,18 +8,18 @@ using Pryvd.Store;
 namespace Pryvd.Agent.Files;
 
 /// <summary>
-/// Keeps the configuration of this node's instances as the state says, and tells the agent's core of each change. It reads this node's own copy
-/// of the state, so it needs no leader.
+/// Keeps the configuration of this node's instances in sync with the state, and notifies the agent core of each change. It reads
+/// the local copy of the state, so it works without a leader.
 /// </summary>
 internal sealed class Configuring(StateStore store, Func<AgentSelf> self, OpenedSecrets secrets, FileFolder folder, Func<AgentEvent, ValueTask> tell)
 {
-    /// <summary>Changes often come in bursts: so long the others may follow.</summary>
+    /// <summary>Changes often come in bursts, so a round waits this long for further changes.</summary>
     private static readonly TimeSpan Gather = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>When a secret could not be opened.</summary>
+    /// <summary>Retry interval after a transient failure, such as a secret that could not be decrypted.</summary>
     private static readonly TimeSpan RetryPace = TimeSpan.FromSeconds(2);
 
-    /// <summary>Rounds take at most one part in so many of the time.</summary>
+    /// <summary>After a round, the watcher waits this many times the round's duration, which limits its CPU use.</summary>
     private const int Share = 5;
 
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(200);
@@ -28,7 +28,7 @@ internal sealed class Configuring(StateStore store, Func<AgentSelf> self, Opened
     private readonly Dictionary<InstanceId, Reading> _readings = [];
     private readonly Channel<bool> _ordered = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 
-    /// <summary>From now on the instance is configured for this order.</summary>
+    /// <summary>Starts keeping the instance configured for this assignment.</summary>
     public void Follow(Assignment order)
     {
         if (Configuration.IsNeededBy(order.Spec))
@@ -44,7 +44,7 @@ internal sealed class Configuring(StateStore store, Func<AgentSelf> self, Opened
 
     public void Leave(InstanceId instance) => _orders.TryRemove(instance, out _);
 
-    /// <summary>It was started with its present files: others that are there belong to a former version.</summary>
+    /// <summary>Deletes the files of previous versions once the instance has started with its current files.</summary>
     public void Started(InstanceId instance)
     {
         if (_orders.TryGetValue(instance, out var order))
@@ -87,7 +87,7 @@ internal sealed class Configuring(StateStore store, Func<AgentSelf> self, Opened
         secrets.KeepOnly(_readings.Values.SelectMany(reading => reading.Secrets).ToHashSet());
     }
 
-    /// <summary>Returns when another round may come to something else.</summary>
+    /// <summary>Waits until another round could produce a different result.</summary>
     private async Task NewsAsync(ClusterFacts last, CancellationToken stop)
     {
         using var woken = CancellationTokenSource.CreateLinkedTokenSource(stop);

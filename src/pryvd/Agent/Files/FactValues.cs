@@ -7,12 +7,14 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Files;
 
-/// <summary>Turns facts into the values that templates work with.</summary>
+/// <summary>Converts cluster data to template values.</summary>
 internal static class FactValues
 {
     public static FluidValue Of(SeenInstance instance) => Record([.. Steady(instance), ("state", Text(instance.State)), ("healthy", BooleanValue.Create(instance.Healthy))]);
 
-    /// <summary>Without what changes when an instance restarts: a file that restarts its instance would do so again and again.</summary>
+    /// <summary>
+    /// Omits fields that change when an instance restarts. Otherwise a file that triggers a restart would cause a restart loop.
+    /// </summary>
     public static FluidValue Steady(SeenList<SeenInstance> instances) => ArrayValue.Create([.. instances.Items.Select(instance => Record([.. Steady(instance)]))]);
 
     private static IEnumerable<(string Name, FluidValue Value)> Steady(SeenInstance instance) =>
@@ -46,7 +48,7 @@ internal static class FactValues
     private static FluidValue Of(RouteTarget target) =>
         Record(("instance", Text(target.Instance.ToString())), ("node", Text(target.Node)), ("address", Text(target.Address)), ("port", NumberValue.Create(target.Port)), ("scheme", Text(target.IsHttps ? "https" : "http")));
 
-    /// <summary>The instance that has the file.</summary>
+    /// <summary>Describes the instance for which the file is rendered.</summary>
     public static FluidValue Own(Assignment order, AgentSelf self, string group, RoleFacts? role) => Record(
         ("id", Text(order.Instance.ToString())),
         ("component", Text(order.Instance.Component)),
@@ -69,7 +71,7 @@ internal static class FactValues
         ("address", Text(primary.Address)),
         ("ports", Ports(primary.Ports)));
 
-    /// <summary>A variable's value.</summary>
+    /// <summary>Converts a variable's JSON value.</summary>
     public static FluidValue OfJson(string json)
     {
         using var document = JsonDocument.Parse(json);
@@ -103,7 +105,7 @@ internal static class FactValues
         return DictionaryValue.Create(new FluidValueDictionaryFluidIndexable(record));
     }
 
-    /// <summary>A tag that a node does not have is no mistake.</summary>
+    /// <summary>A missing tag yields nil instead of an error.</summary>
     private sealed class Tags(IReadOnlyDictionary<string, string> tags) : IFluidIndexable
     {
         public int Count => tags.Count;
@@ -117,7 +119,7 @@ internal static class FactValues
         }
     }
 
-    /// <summary>Nothing, where nothing is an answer. The library's own is taken for a name that does not exist.</summary>
+    /// <summary>A nil that is a valid value. The library's own nil is treated as an undefined name.</summary>
     private sealed class Absent : FluidValue
     {
         public static readonly Absent Value = new();

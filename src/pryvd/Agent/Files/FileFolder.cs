@@ -8,24 +8,31 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Files;
 
 /// <summary>
-/// The folders with the rendered files of instances. They belong to the daemon's user, so that nobody can put a link there which leads elsewhere;
-/// only the files belong to the instance's.
+/// Manages the folders that contain the instances' rendered files. The folders belong to the daemon's user, so that an instance
+/// cannot plant a link in them. Only the files belong to the instance's user.
 /// </summary>
 internal sealed class FileFolder(AgentPaths paths)
 {
     private const UnixFileMode Readable = (UnixFileMode)0b111_101_101;
 
-    /// <summary>Its owner may have written more than was rendered.</summary>
+    /// <summary>Larger than the rendering limit, because the file's owner may have written more.</summary>
     private const int MostBytes = 4 * Rendering.MostCharacters;
 
-    /// <summary>Puts the content in place as a whole, or leaves the file alone when it is like that already.</summary>
-    /// <exception cref="IOException">It could not be written; what was there stays.</exception>
+    /// <summary>Writes the file atomically, unless it is already up to date.</summary>
+    /// <exception cref="IOException">The write failed, and the previous file remains.</exception>
     public void Put(Assignment order, FileSpec file, string content)
     {
         var path = PathOf(order.Instance, file);
-        var account = order.Spec.Image is not null ? ImageFacts.Read(paths.Version(VersionKey.Of(order)))?.Account
-            : (file.Owner ?? order.Spec.User) is { } user ? UserAccount.Find(user)
-            : null;
+        UserAccount? account = null;
+        if (order.Spec.Image is not null)
+        {
+            account = ImageFacts.Read(paths.Version(VersionKey.Of(order)))?.Account;
+        }
+        else if ((file.Owner ?? order.Spec.User) is { } user)
+        {
+            account = UserAccount.Find(user);
+        }
+
         var mode = (UnixFileMode)file.Mode;
         var bytes = Encoding.UTF8.GetBytes(content);
         OpenWay(order, account);
@@ -39,7 +46,7 @@ internal sealed class FileFolder(AgentPaths paths)
         MakeFolders(order.Instance, file);
         if (file.Mount.Length > 0 && isOurs)
         {
-            // A container that runs has this very file, and would not see another one in its place.
+            // Written in place, because a running container has this inode mounted and would not see a replacement.
             File.SetUnixFileMode(path, mode);
             File.WriteAllBytes(path, bytes);
             return;
@@ -52,10 +59,10 @@ internal sealed class FileFolder(AgentPaths paths)
         });
     }
 
-    /// <summary>The content that is there; null when there is none.</summary>
+    /// <summary>Returns the file's current content, or null if it does not exist.</summary>
     public string? Read(Assignment order, FileSpec file) => PlainFile.Read(PathOf(order.Instance, file), MostBytes) is { } content ? Encoding.UTF8.GetString(content) : null;
 
-    /// <summary>Deletes what is none of the order's files.</summary>
+    /// <summary>Deletes all files that the assignment does not specify.</summary>
     public void KeepOnly(Assignment order)
     {
         var folder = paths.FilesOf(order.Instance);
@@ -76,7 +83,7 @@ internal sealed class FileFolder(AgentPaths paths)
 
     private string PathOf(InstanceId instance, FileSpec file) => $"{paths.FilesOf(instance)}/{file.Path}";
 
-    /// <summary>The user of the instance gets to its files, also when the component names one only now.</summary>
+    /// <summary>Ensures that the instance's user can reach its files, even if the component did not name a user before.</summary>
     private void OpenWay(Assignment order, UserAccount? account)
     {
         var above = Path.GetDirectoryName(paths.FilesOf(order.Instance))!;
@@ -97,7 +104,7 @@ internal sealed class FileFolder(AgentPaths paths)
         {
             if (new DirectoryInfo(at).LinkTarget is { } target)
             {
-                throw new IOException($"{at} is a link to {target}, and files are written into the instance's own folder alone; delete the link");
+                throw new IOException($"{at} is a link to {target}, but files are only written inside the instance's own folder; delete the link");
             }
 
             Directory.CreateDirectory(at);

@@ -3,7 +3,7 @@ using Fluid.Values;
 
 namespace Pryvd.Agent.Files;
 
-/// <summary>What is looked up by the name that a template gives, such as a variable.</summary>
+/// <summary>A template value that only serves to look up members by name, such as variables.</summary>
 internal abstract class LookUp : FluidValue
 {
     public override FluidValues Type => FluidValues.Object;
@@ -23,16 +23,19 @@ internal abstract class LookUp : FluidValue
     protected abstract Exception Misused();
 }
 
-/// <summary><c>var.smtp.host</c> or <c>var["smtp.host"]</c>. As keys may have dots, a name that is not set may be the beginning of one that is.</summary>
-/// <param name="path">What stands before the next name; empty or with a dot at its end.</param>
-/// <param name="find">The value of a key as JSON; null when it is not set.</param>
-/// <param name="missing">Makes the error for a key that is not set.</param>
+/// <summary>
+/// Resolves <c>var.smtp.host</c> or <c>var["smtp.host"]</c>. Keys may contain dots, so a name that is not set may be the prefix
+/// of one that is.
+/// </summary>
+/// <param name="path">The key prefix so far: empty, or ending with a dot.</param>
+/// <param name="find">Returns the value of a key as JSON, or null if it is not set.</param>
+/// <param name="missing">Creates the error for a key that is not set.</param>
 internal sealed class VariableLookUp(string path, Func<string, ValueTask<string?>> find, Func<string, Exception> missing) : LookUp
 {
     public override async ValueTask<FluidValue> GetValueAsync(string name, TemplateContext context) =>
         await find(path + name).ConfigureAwait(false) is { } json ? FactValues.OfJson(json) : new VariableLookUp($"{path}{name}.", find, missing);
 
-    /// <summary><c>var contains "smtp.host"</c>: whether it is set.</summary>
+    /// <summary>Implements <c>var contains "smtp.host"</c>, which tests whether the variable is set.</summary>
     public override async ValueTask<bool> ContainsAsync(FluidValue value, TemplateContext context) =>
         await find(path + value.ToStringValue(context)).ConfigureAwait(false) is not null;
 
@@ -41,7 +44,7 @@ internal sealed class VariableLookUp(string path, Func<string, ValueTask<string?
     protected override Exception Misused() => path.Length == 0 ? new ConfigurationException("'var' needs the key of a variable, such as var.smtp.host") : missing(path[..^1]);
 }
 
-/// <summary><c>instances.core</c> or <c>instances["my-core"]</c>.</summary>
+/// <summary>Resolves <c>instances.core</c> or <c>instances["my-core"]</c>.</summary>
 internal sealed class InstancesLookUp(Func<string, FluidValue> find) : LookUp
 {
     public override ValueTask<FluidValue> GetValueAsync(string name, TemplateContext context) => ValueTask.FromResult(find(name));

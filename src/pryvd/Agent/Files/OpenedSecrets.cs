@@ -7,22 +7,22 @@ using Pryvd.Model;
 namespace Pryvd.Agent.Files;
 
 /// <summary>
-/// The secrets that instances of this node use, opened once for each version and kept in memory alone. So a node that has no leader goes on with
-/// what it opened before.
+/// Caches the decrypted secrets that this node's instances use, in memory only. Each version is decrypted once, so a node without
+/// a leader continues with the cached values.
 /// </summary>
 internal sealed class OpenedSecrets(Func<IReadOnlyList<ExtraVar>, CancellationToken, Task<IReadOnlyList<string>>> open)
 {
-    /// <summary>For whoever may see all but the secrets.</summary>
+    /// <summary>Returns masked values, for callers who may not see secrets.</summary>
     public static readonly OpenedSecrets Masked = new((items, _) => Task.FromResult<IReadOnlyList<string>>([.. items.Select(_ => ExtraVar.Mask)]));
 
-    /// <summary>After a failure nothing is asked for so long: without a leader each answer takes seconds.</summary>
+    /// <summary>After a failure no request is sent for this long, because without a leader each request takes seconds.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<VarName, (ByteString Sealed, string Json, string? Former)> _opened = new();
     private (RpcException Failure, long At)? _silence;
 
-    /// <summary>The value as JSON.</summary>
-    /// <exception cref="RpcException">It cannot be opened now.</exception>
+    /// <summary>Returns the decrypted value as JSON.</summary>
+    /// <exception cref="RpcException">The secret cannot be decrypted at the moment.</exception>
     public async ValueTask<string> OpenAsync(ExtraVar item, CancellationToken cancel)
     {
         if (_opened.TryGetValue(item.Name, out var known) && known.Sealed.Equals(item.Sealed))
@@ -48,10 +48,10 @@ internal sealed class OpenedSecrets(Func<IReadOnlyList<ExtraVar>, CancellationTo
         }
     }
 
-    /// <summary>The value as far as it was opened, and the one before, which a program may still have.</summary>
+    /// <summary>Returns the cached value and the previous one, which a running program may still have.</summary>
     public IEnumerable<string> Known(ExtraVar item) => _opened.TryGetValue(item.Name, out var known) ? new[] { known.Former, known.Json }.OfType<string>() : [];
 
-    /// <summary>Drops what is not used any more.</summary>
+    /// <summary>Evicts secrets that are no longer used.</summary>
     public void KeepOnly(IReadOnlySet<VarName> used)
     {
         foreach (var name in _opened.Keys.Where(name => !used.Contains(name)))

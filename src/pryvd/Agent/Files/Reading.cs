@@ -12,11 +12,11 @@ using Pryvd.Specs;
 namespace Pryvd.Agent.Files;
 
 /// <summary>
-/// Reads one instance's configuration, and remembers what it read: only when something of that has changed, it is read again.
+/// Loads one instance's configuration and records its inputs, so that it is loaded again only when one of them changes.
 /// </summary>
 internal sealed class Reading(Assignment order, ClusterFacts facts, OpenedSecrets secrets)
 {
-    /// <summary>A template that always takes too long must not keep the processor busy.</summary>
+    /// <summary>Keeps a template that always times out from occupying the CPU.</summary>
     private static readonly TimeSpan PauseOfSlow = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<string, ExtraVar?> _variables = new(StringComparer.Ordinal);
@@ -28,12 +28,18 @@ internal sealed class Reading(Assignment order, ClusterFacts facts, OpenedSecret
 
     public Assignment Order => order;
 
-    /// <summary>A secret could not be opened, a file not be written, or a template not be rendered in time. Another try may help though nothing has changed.</summary>
+    /// <summary>
+    /// Whether a retry may succeed without any change: a secret could not be decrypted, a file could not be written, or a
+    /// template timed out.
+    /// </summary>
     public bool MayRetry { get; private set; }
 
     public IEnumerable<VarName> Secrets => _variables.Values.OfType<ExtraVar>().Where(item => item.IsSecret).Select(item => item.Name);
 
-    /// <summary>Names by values as JSON, as far as they are open: those that only its files have, too, since its programs may quote them.</summary>
+    /// <summary>
+    /// Returns the names of the decrypted secrets, keyed by JSON value. Includes secrets used only in files, because the
+    /// instance's programs may print them.
+    /// </summary>
     public IReadOnlyDictionary<string, string> OpenSecrets()
     {
         var open = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -54,7 +60,7 @@ internal sealed class Reading(Assignment order, ClusterFacts facts, OpenedSecret
         && (_nodes is null || ReferenceEquals(now.Nodes, _nodes))
         && (_routes is null || ReferenceEquals(now.Routes, _routes));
 
-    /// <summary>Reads everything and brings the files up to date.</summary>
+    /// <summary>Loads the configuration and updates the rendered files.</summary>
     public async Task<Configuration> RunAsync(FileFolder folder, CancellationToken cancel)
     {
         var (values, problem) = await ValuesAsync(cancel).ConfigureAwait(false);
@@ -102,7 +108,9 @@ internal sealed class Reading(Assignment order, ClusterFacts facts, OpenedSecret
         return new Configuration { Generation = order.Generation, SpecVersion = order.SpecVersion, Values = values, Secrets = Secrets.Any() ? OpenSecrets() : Configuration.None.Secrets, Problem = problem, ErrorCode = errorCode, Note = note, WarningCode = warningCode, Marks = Marks(contents), Role = _role };
     }
 
-    /// <summary>The values of the variables that the spec names, and what is wrong with the first that has none.</summary>
+    /// <summary>
+    /// Returns the values of the variables that the spec references, and the error for the first one that has no value.
+    /// </summary>
     public async Task<(IReadOnlyDictionary<string, string> Values, string Problem)> ValuesAsync(CancellationToken cancel)
     {
         var values = new SortedDictionary<string, string>(StringComparer.Ordinal);
@@ -145,7 +153,7 @@ internal sealed class Reading(Assignment order, ClusterFacts facts, OpenedSecret
             names.Add(("nodes", (_nodes = facts.Nodes).Value));
         }
 
-        // Routes change when an instance restarts, so a file that restarts its instance has none.
+        // Routes change when an instance restarts, so they are not available to a file that triggers a restart.
         if (file.OnChange != FileChange.Restart && file.Template.Contains("routes", StringComparison.Ordinal))
         {
             names.Add(("routes", (_routes = facts.Routes).Value));
@@ -157,14 +165,14 @@ internal sealed class Reading(Assignment order, ClusterFacts facts, OpenedSecret
     private async Task<string> ValueAsync(string key, CancellationToken cancel)
     {
         var text = ExtraVar.Bare(await FindAsync(key, cancel).ConfigureAwait(false) ?? throw Unset(key));
-        return !text.Contains('\0') ? text : throw new ConfigurationException($"variable {key} has a NUL character, which neither arguments nor environments can hold");
+        return !text.Contains('\0') ? text : throw new ConfigurationException($"variable {key} has a NUL character, which is not allowed in arguments or environment variables");
     }
 
     private ConfigurationException Unset(string key) =>
         new(ClusterVariables.Unset(key, order.Instance.Component, facts.Self.Name)) { Name = key };
 
-    /// <summary>The variable as JSON; null when it is not set.</summary>
-    /// <exception cref="ConfigurationException">It cannot be opened now.</exception>
+    /// <summary>Returns the variable as JSON, or null if it is not set.</summary>
+    /// <exception cref="ConfigurationException">The secret cannot be decrypted at the moment.</exception>
     private async ValueTask<string?> FindAsync(string key, CancellationToken cancel)
     {
         var item = _variables[key] = facts.Variable(order.Instance.Component, key);
@@ -175,7 +183,7 @@ internal sealed class Reading(Assignment order, ClusterFacts facts, OpenedSecret
         catch (RpcException failure)
         {
             MayRetry = true;
-            throw new ConfigurationException($"secret {key} cannot be opened now: {failure.Status.Detail}");
+            throw new ConfigurationException($"secret {key} cannot be decrypted now: {failure.Status.Detail}");
         }
     }
 
@@ -197,8 +205,13 @@ internal sealed class Reading(Assignment order, ClusterFacts facts, OpenedSecret
         return marks.ToImmutableSortedDictionary(StringComparer.Ordinal);
     }
 
-    /// <summary>A secret is known by its sealed form, since a hash of a short one could be guessed.</summary>
-    private static string Identity(ExtraVar? item) => item is null ? "" : item.IsSecret ? item.Sealed.ToBase64() : item.Json;
+    /// <summary>A secret is identified by its ciphertext, because the hash of a short secret could be brute-forced.</summary>
+    private static string Identity(ExtraVar? item) => item switch
+    {
+        null => "",
+        { IsSecret: true } => item.Sealed.ToBase64(),
+        _ => item.Json,
+    };
 
     private static string Hash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)))[..32];
 }

@@ -7,20 +7,25 @@ using Pryvd.Specs;
 
 namespace Pryvd.Agent.Files;
 
-/// <summary>Makes text from a template, within bounds: a wrong template fails, whatever it does.</summary>
+/// <summary>
+/// Renders a template with limits on time, steps and size, so that a faulty template fails instead of running away.
+/// </summary>
 internal static partial class Rendering
 {
     public const int MostCharacters = 1 << 20;
     public static readonly TimeSpan Longest = TimeSpan.FromSeconds(2);
 
-    /// <summary>Until a first template was rendered. The library has to be compiled for that, which takes long on a small machine that starts everything at once.</summary>
+    /// <summary>
+    /// Applies until a template has been rendered once. The library must be JIT-compiled first, which is slow on a small machine
+    /// that starts everything at once.
+    /// </summary>
     private static readonly TimeSpan LongestAtFirst = TimeSpan.FromSeconds(20);
 
     private const int MostSteps = 1_000_000;
     private const int MostItems = 100_000;
     private const int DeepestCalls = 20;
 
-    /// <summary>How the library begins when one of these is exceeded.</summary>
+    /// <summary>The start of the library's error message when a limit is exceeded.</summary>
     private const string OverLimit = "The maximum ";
 
     private static readonly Lazy<TemplateOptions> Options = new(() => new TemplateOptionsBuilder()
@@ -28,10 +33,10 @@ internal static partial class Rendering
 
     private static volatile bool _hasRendered;
 
-    /// <summary>Parsed once for each text of a spec, as long as the spec is there.</summary>
+    /// <summary>Caches each parsed template for the lifetime of its spec.</summary>
     private static readonly ConditionalWeakTable<string, IFluidTemplate> Parsed = [];
 
-    /// <exception cref="ConfigurationException">It failed; the message has line and cause.</exception>
+    /// <exception cref="ConfigurationException">Rendering failed. The message gives the line and the cause.</exception>
     public static async Task<string> RunAsync(string template, IReadOnlyList<(string Name, FluidValue Value)> names, CancellationToken cancel)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -55,7 +60,7 @@ internal static partial class Rendering
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {
-            // Filters fail in many ways, and each is the template's fault.
+            // Filters throw many kinds of exceptions, and all of them are errors in the template.
             throw new ConfigurationException(Cause(template, failure)) { ExceedsLimit = ExceedsLimit(failure) };
         }
     }
@@ -72,21 +77,21 @@ internal static partial class Rendering
             : Unwritten(template),
         _ when ExceedsLimit(failure) => StatusNotes.TemplateRefused + failure.Message,
         ConfigurationException { Name: { } name } => IsWritten(template, name) ? At(template, name, failure.Message) : Unwritten(template),
-        // The library may quote a value, which may be a secret. What stands in the template is none.
+        // The library may quote a value, which may be a secret. Only text that appears in the template is safe to show.
         _ => Quote().Replace(failure.Message, quote => template.Contains(quote.Groups[1].Value, StringComparison.Ordinal) ? quote.Value : "'...'"),
     };
 
-    /// <summary>A name may be the value of a variable, which messages do not have.</summary>
+    /// <summary>A name that is not in the template may be the value of a variable, which must not appear in messages.</summary>
     private static bool IsWritten(string template, string name) => Regex.IsMatch(template, $@"(?<![\w-]){Regex.Escape(name)}(?![\w-])", RegexOptions.CultureInvariant);
 
-    /// <summary>Names the places that could be meant.</summary>
+    /// <summary>Describes an undefined computed name by listing the expressions that could have produced it.</summary>
     private static string Unwritten(string template)
     {
         var places = Indexed().Matches(template).Select(found => found.Value).Distinct(StringComparer.Ordinal).ToList();
-        return places.Count == 0 ? "a name that it makes from values does not exist" : At(template, places[0], $"there is nothing with the name that {string.Join(" or ", places)} comes to; 'pryvd var list' shows what is set");
+        return places.Count == 0 ? "a name that the template computes from values does not exist" : At(template, places[0], $"the name computed by {string.Join(" or ", places)} does not exist; 'pryvd var list' shows what is set");
     }
 
-    /// <summary>The library says no line, but what is wrong has a name that stands there.</summary>
+    /// <summary>The library reports no line number, so the line is found by searching the template for the name.</summary>
     private static string At(string template, string name, string cause)
     {
         var place = template.IndexOf(name, StringComparison.Ordinal);
@@ -96,7 +101,7 @@ internal static partial class Rendering
     [GeneratedRegex("^Undefined (variable|filter) '(.+)'")]
     private static partial Regex Named();
 
-    /// <summary>Such as <c>var[instance.node]</c>.</summary>
+    /// <summary>Matches an index expression such as <c>var[instance.node]</c>.</summary>
     [GeneratedRegex(@"\w[\w.-]*\[[^\]]*\]+")]
     private static partial Regex Indexed();
 

@@ -6,16 +6,22 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Files;
 
-/// <summary>Tells a running instance that files have changed: each signal and each command once, however many files ask for it.</summary>
+/// <summary>
+/// Notifies a running instance that files have changed. Each distinct signal and command is used once, however many files specify
+/// it.
+/// </summary>
 internal static class Telling
 {
     private const int CommandMs = 60_000;
 
-    /// <summary>How long a program that has just begun may take until it handles the signal. Before that the signal would end it.</summary>
+    /// <summary>
+    /// How long to wait for a new process to install its signal handler. Without a handler the signal would terminate the
+    /// process.
+    /// </summary>
     private static readonly TimeSpan HandlerPatience = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan HandlerPace = TimeSpan.FromMilliseconds(50);
 
-    /// <returns>What went wrong; empty for nothing.</returns>
+    /// <returns>The first error, or an empty string.</returns>
     public static async Task<string> RunAsync(AgentEffect.Tell tell, ProbeTarget target, IDriver driver, CancellationToken cancel)
     {
         var problems = new List<string>();
@@ -27,7 +33,7 @@ internal static class Telling
         foreach (var command in tell.Changed.Where(file => file.OnChange == FileChange.Command).Select(file => file.Command).DistinctBy(command => string.Join('\0', command)))
         {
             var run = new CheckSpec("on_change", CheckKind.Command, "", "", command, CommandMs, CommandMs, 1, 1, 0);
-            problems.Add(await RunAsync(run, target, cancel).ConfigureAwait(false) is { } problem ? $"after a change of its files '{command[0]}' was run: {problem}" : "");
+            problems.Add(await RunAsync(run, target, cancel).ConfigureAwait(false) is { } problem ? $"'{command[0]}' failed after a change of its files: {problem}" : "");
         }
 
         return problems.FirstOrDefault(problem => problem.Length > 0) ?? "";
@@ -45,16 +51,19 @@ internal static class Telling
         }
     }
 
-    /// <summary>The driver says which process it is now: a number that was seen earlier may be another's.</summary>
+    /// <summary>Asks the driver for the current pid, because an earlier one may have been reused by another process.</summary>
     private static async Task<string> SignalAsync(DriverInstance run, string signal, IDriver driver, CancellationToken cancel)
     {
         try
         {
             var found = (await driver.ListAsync(cancel).ConfigureAwait(false)).FirstOrDefault(item => item.Instance == run.Instance && item.Run == run.Run && item.End is null);
             await AwaitHandlerAsync(found?.Pid ?? 0, PosixSignals.NumberOf(signal), cancel).ConfigureAwait(false);
-            return found is null ? ""
-                : found.Pid > 0 && Sys.Kill(found.Pid, PosixSignals.NumberOf(signal)) == 0 ? ""
-                : $"{signal} could not be sent after a change of its files: {(found.Pid > 0 ? Sys.LastError() : "its process is not known")}";
+            if (found is null || (found.Pid > 0 && Sys.Kill(found.Pid, PosixSignals.NumberOf(signal)) == 0))
+            {
+                return "";
+            }
+
+            return $"{signal} could not be sent after a change of its files: {(found.Pid > 0 ? Sys.LastError() : "its process is not known")}";
         }
         catch (DriverException failure)
         {

@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace Pryvd.Agent.Images;
 
-/// <summary>A file that 'docker save' or 'podman save' wrote, packed with gzip or not.</summary>
+/// <summary>Reads a file written by 'docker save' or 'podman save', optionally compressed with gzip.</summary>
 internal static class ImageArchive
 {
     private const string Manifest = "manifest.json";
@@ -13,8 +13,10 @@ internal static class ImageArchive
     public const int MostManifestBytes = 1 << 20;
     private const byte GzipFirst = 0x1f;
 
-    /// <summary>The id that container engines give to its image. It is the hash of the image's configuration, which the manifest names.</summary>
-    /// <exception cref="InvalidDataException">The file is no image, or holds several.</exception>
+    /// <summary>
+    /// Returns the image id that container engines use: the hash of the image's configuration, as named in the manifest.
+    /// </summary>
+    /// <exception cref="InvalidDataException">The file is not an image, or contains several.</exception>
     public static string IdOf(string path)
     {
         var name = Path.GetFileName(Image(path, image => image.GetProperty("Config").GetString()) ?? "");
@@ -22,8 +24,8 @@ internal static class ImageArchive
         return digits.Length == IdDigits && digits.All(char.IsAsciiHexDigitLower) ? $"sha256:{digits}" : throw NoImage(path, "its manifest names no configuration");
     }
 
-    /// <summary>The signal with which the image wants its program stopped; empty for the usual one.</summary>
-    /// <inheritdoc cref="IdOf"/>
+    /// <summary>Returns the image's stop signal, or an empty string for the default.</summary>
+    /// <exception cref="InvalidDataException">The file is not an image, or contains several.</exception>
     public static string StopSignalOf(string path)
     {
         var config = Image(path, image => image.GetProperty("Config").GetString());
@@ -42,9 +44,10 @@ internal static class ImageArchive
     }
 
     /// <summary>
-    /// Names of its layers in the archive, the lowest first. Docker writes one that comes again only once, and names it twice or puts a link in its place.
+    /// Returns the names of the layers in the archive, lowest first. Docker stores a repeated layer only once, and either lists
+    /// it twice or adds a link.
     /// </summary>
-    /// <inheritdoc cref="IdOf"/>
+    /// <exception cref="InvalidDataException">The file is not an image, or contains several.</exception>
     public static string[] LayersOf(string path)
     {
         var links = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -61,7 +64,7 @@ internal static class ImageArchive
         return [.. layers.Select(layer => links.GetValueOrDefault(layer, layer))];
     }
 
-    /// <summary>The archive without its packing.</summary>
+    /// <summary>Opens the archive, decompressing it if necessary.</summary>
     public static Stream Open(string path)
     {
         var file = File.OpenRead(path);
@@ -105,7 +108,7 @@ internal static class ImageArchive
             using var manifest = JsonDocument.Parse(content);
             if (manifest.RootElement.GetArrayLength() != 1)
             {
-                throw NoImage(path, $"it holds {manifest.RootElement.GetArrayLength()} images; save one alone");
+                throw NoImage(path, $"it contains {manifest.RootElement.GetArrayLength()} images; save only one");
             }
 
             return read(manifest.RootElement[0]);
@@ -116,5 +119,5 @@ internal static class ImageArchive
         }
     }
 
-    private static InvalidDataException NoImage(string path, string why) => new($"{path} is no image of a container: {why}. Write one with 'docker save -o FILE IMAGE'.");
+    private static InvalidDataException NoImage(string path, string why) => new($"{path} is not a container image: {why}. Create one with 'docker save -o FILE IMAGE'.");
 }

@@ -8,8 +8,8 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// What an image has in the folders that are kept. A home begins with it, as a new volume does in docker. It is taken out of the image's layers once for each version, and lies in the
-/// version's folder as one small archive for each layer.
+/// The image's initial contents of the persistent folders. A new home is populated with them, like a new docker volume. They are
+/// extracted once per version and stored in the version's folder as one small archive per layer.
 /// </summary>
 internal static class ImageData
 {
@@ -17,11 +17,12 @@ internal static class ImageData
     private const byte GzipFirst = 0x1f;
     private const int BufferBytes = 64 << 10;
 
-    /// <param name="archive">The image, as 'docker save' writes it.</param>
+    /// <summary>Extracts the contents of the target folders from the image.</summary>
+    /// <param name="archive">The image, as written by 'docker save'.</param>
     /// <param name="targets">Paths of the folders in the container.</param>
     /// <param name="version">Folder of the version.</param>
-    /// <returns>For each target where the image has it: engines follow its links.</returns>
-    /// <exception cref="ArtifactException">The disk has no room for it, or the layers are packed in a way that only engines know.</exception>
+    /// <returns>The real path of each target in the image, because engines follow links.</returns>
+    /// <exception cref="ArtifactException">The disk is full, or the layers use an unsupported compression.</exception>
     public static Dictionary<string, string> Collect(string archive, IReadOnlyList<string> targets, string version)
     {
         try
@@ -40,15 +41,15 @@ internal static class ImageData
         catch (Exception foreign) when (foreign is InvalidDataException or EndOfStreamException or FormatException)
         {
             throw new ArtifactException(
-                $"The layers of the image cannot be read, so its data would begin without the files that the image has there: {foreign.Message} Save it again with 'docker save', unpacked or with gzip.", true, foreign);
+                $"The layers of the image cannot be read, so its data folders cannot be populated with the image's files: {foreign.Message} Save it again with 'docker save', uncompressed or with gzip.", true, foreign);
         }
     }
 
-    /// <summary>Makes the folder of a home, with what the image has there.</summary>
+    /// <summary>Creates a folder in a home and populates it from the image.</summary>
     /// <param name="version">Folder of the version.</param>
     /// <param name="target">Path of the folder in the image.</param>
-    /// <param name="folder">Where it is on this machine. It is there when it is complete.</param>
-    /// <exception cref="IOException">It could not be written.</exception>
+    /// <param name="folder">Path on this machine. It appears only when complete.</param>
+    /// <exception cref="IOException">The folder could not be written.</exception>
     public static void Fill(string version, string target, string folder)
     {
         var unfinished = folder + "~";
@@ -115,14 +116,14 @@ internal static class ImageData
         }
     }
 
-    /// <summary>A packed archive cannot be read twice, so the first byte of its layers is looked at in a buffer.</summary>
+    /// <summary>A compressed archive cannot be rewound, so the layer's magic bytes are inspected in a buffer.</summary>
     private static Stream Unpacked(Stream layer)
     {
         var buffered = PipeReader.Create(layer, new StreamPipeReaderOptions(bufferSize: BufferBytes, leaveOpen: true));
         var first = buffered.ReadAsync().AsTask().GetAwaiter().GetResult().Buffer;
         if (first.FirstSpan is [0x28, 0xb5, 0x2f, 0xfd, ..])
         {
-            throw new InvalidDataException("they are packed with zstd.");
+            throw new InvalidDataException("they are compressed with zstd.");
         }
 
         var isPacked = first.FirstSpan is [GzipFirst, ..];

@@ -9,7 +9,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// Turns an image that this node's engine knows, or its registry, into an artifact. So the registry is asked once, and all nodes run the same.
+/// Turns an image from this node's engine or from a registry into an artifact. The registry is contacted only once, and all nodes
+/// run the same image.
 /// </summary>
 internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactStore store)
 {
@@ -23,9 +24,10 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
     private readonly NodeImages _images = new(host.Options.ContainerEngine);
     private readonly OwnedImages _owned = new(new AgentPaths(host.Folder.Path));
 
-    /// <param name="name">Such as redis:7.</param>
-    /// <param name="isPulled">Whether the registry is asked though the engine has the image.</param>
-    /// <exception cref="Guard.GuardException">The engine or the registry refused.</exception>
+    /// <summary>Exports an image into the artifact store.</summary>
+    /// <param name="name">For example redis:7.</param>
+    /// <param name="isPulled">Whether to pull even if the engine already has the image.</param>
+    /// <exception cref="Guard.GuardException">The engine or the registry rejected the request.</exception>
     /// <exception cref="ArtifactException">There is no space.</exception>
     public async Task<ArtifactContent> TakeAsync(string name, bool isPulled, CancellationToken cancel)
     {
@@ -39,7 +41,10 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         return new ArtifactContent { Sha256 = sha256, Size = size, ImageId = id, StopSignal = ImageFacts.StopSignalOf(image.GetProperty("Config")), PresentId = PresentId(name, id), Kept = kept };
     }
 
-    /// <summary>With which the cluster runs the name now; another one than the new where there are several.</summary>
+    /// <summary>
+    /// Returns the image id that the cluster currently runs under this name. If there are several, one that differs from the new
+    /// id is preferred.
+    /// </summary>
     private string PresentId(string name, string id) => Programs.Where(program => program.Image?.Name == name).Select(program => program.Image!.Id).OrderBy(present => present == id).FirstOrDefault() ?? "";
 
     private IEnumerable<ComponentSpec> Programs => host.Session?.Store.Read().State.Running.Components.Values.SelectMany(component => component.Spec.Programs) ?? [];
@@ -48,7 +53,7 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
     {
         if (name.Length is 0 or > 255 || !char.IsAsciiLetterOrDigit(name[0]) || !name.All(c => char.IsAsciiLetterOrDigit(c) || "._-/:@".Contains(c, StringComparison.Ordinal)))
         {
-            throw new EngineException("that is no name of an image; it is NAME:TAG, such as redis:7, or a file such as ./core.tar.");
+            throw new EngineException("that is not a valid image name; use NAME:TAG, such as redis:7, or a file such as ./core.tar.");
         }
     }
 
@@ -67,11 +72,11 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         }
         catch (EngineException refusal) when (known is not null)
         {
-            // One that was built here, for example, is in no registry.
+            // Falls back to the local image. A locally built image, for example, is in no registry.
             return (known.Value, refusal.Message);
         }
 
-        var pulled = engine.Find($"/images/{name}/json") ?? throw new EngineException("its registry gave something else.");
+        var pulled = engine.Find($"/images/{name}/json") ?? throw new EngineException("the registry returned a different image.");
         _owned.RecordPull(pulled, idsBefore);
         return (pulled, "");
     }
@@ -87,18 +92,21 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
         }
         catch (EngineException refusal)
         {
-            throw new EngineException($"it has no such image, and the registry gave none: {refusal.Message.TrimEnd('.', '\n')}. {AdviceFor(name, refusal.Message)}");
+            throw new EngineException($"it has no such image, and pulling from the registry failed: {refusal.Message.TrimEnd('.', '\n')}. {AdviceFor(name, refusal.Message)}");
         }
     }
 
-    /// <summary>What a person can do when a registry gave no image.</summary>
-    /// <param name="name">Of the image.</param>
-    /// <param name="reason">In the engine's words.</param>
+    /// <summary>Returns advice for the operator after a failed pull.</summary>
+    /// <param name="name">Name of the image.</param>
+    /// <param name="reason">The engine's error message.</param>
     internal static string AdviceFor(string name, string reason) => _refusals.Any(word => reason.Contains(word, StringComparison.OrdinalIgnoreCase))
-        ? $"Look whether the name is right. If the registry wants a login: pryvd var set --secret {RegistryLogins.KeyOf(name)}=@FILE, with USER:PASSWORD in the file."
-        : $"Look whether the name is right and this node reaches the registry. It also works without one: 'docker save -o image.tar {name}' where the image is, the file beside the component file, and 'image: ./image.tar'.";
+        ? $"Check the name. If the registry requires a login: pryvd var set --secret {RegistryLogins.KeyOf(name)}=@FILE, with USER:PASSWORD in the file."
+        : $"Check the name, and that this node can reach the registry. To work without a registry, run 'docker save -o image.tar {name}' where the image is, put the file next to the component file, and set 'image: ./image.tar'.";
 
-    /// <summary>The content under which the cluster has the image already. Another export might differ in a byte, and would restart everything.</summary>
+    /// <summary>
+    /// Returns the artifact under which the cluster already has the image. A new export might not be byte-identical, which would
+    /// restart all instances.
+    /// </summary>
     private (string Sha256, long Size)? Known(string id) => Programs
         .Where(program => program.Image?.Id == id)
         .Select(program => ((string, long)?)(program.Artifact!.Sha256, program.Artifact.Size))
@@ -117,12 +125,12 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
             file.Write(piece, 0, length);
         }
 
-        // An answer that breaks off looks like one that ends. An archive ends with two empty blocks.
+        // A truncated response looks like a complete one, so check for the two empty blocks that end a tar archive.
         var end = new byte[EndBytes];
         file.Seek(-Math.Min(EndBytes, file.Length), SeekOrigin.End);
         if (file.Read(end) != EndBytes || end.Any(one => one != 0))
         {
-            throw new EngineException("the container engine broke off. Try again.");
+            throw new EngineException("the container engine's response was cut short. Try again.");
         }
     }
 }

@@ -2,17 +2,20 @@ using System.Formats.Tar;
 
 namespace Pryvd.Agent.Images;
 
-/// <summary>The symbolic links of an image. An engine follows them when it mounts a folder, so a home begins with what is behind them.</summary>
+/// <summary>
+/// Resolves the symbolic links of an image. An engine follows them when it mounts a folder, so a home is populated from the
+/// link's target.
+/// </summary>
 internal sealed class ImageLinks
 {
-    // As many as a kernel follows.
+    // The same limit as the kernel's.
     private const int MostSteps = 40;
 
-    // By layer, since an archive has the layers in any order.
+    // Sorted by layer, because an archive stores the layers in any order.
     private readonly SortedDictionary<int, Dictionary<string, string?>> _layers = [];
 
-    /// <param name="layer">Position of the layer, the lowest first.</param>
-    /// <param name="entry">An entry of it.</param>
+    /// <summary>Records an entry of a layer.</summary>
+    /// <param name="layer">Index of the layer, lowest first.</param>
     public void Take(int layer, TarEntry entry)
     {
         var path = LayeredFolder.PathOf(entry.Name);
@@ -31,12 +34,12 @@ internal sealed class ImageLinks
         }
         else if (entry.EntryType == TarEntryType.Directory)
         {
-            // It takes the place of a link in a lower layer.
+            // A directory replaces a link of a lower layer.
             links[path] = null;
         }
     }
 
-    /// <summary>Where a path of the image really is.</summary>
+    /// <summary>Returns the real path in the image, with all links resolved.</summary>
     public string Follow(string path)
     {
         var (done, left) = ("", new Stack<string>(Parts(path)));
@@ -58,6 +61,5 @@ internal sealed class ImageLinks
 
     private string? Find(string path) => _layers.Values.Reverse().Select(layer => (IsThere: layer.TryGetValue(path, out var target), target)).FirstOrDefault(found => found.IsThere).target;
 
-    /// <summary>The last one first.</summary>
     private static IEnumerable<string> Parts(string path) => path.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(part => part != ".").Reverse();
 }

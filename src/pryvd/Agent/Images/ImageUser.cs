@@ -4,17 +4,17 @@ using Pryvd.Guard.Containers;
 
 namespace Pryvd.Agent.Images;
 
-/// <summary>Finds the numbers of a user that an image knows by name, so that the user's folders on the machine can belong to it.</summary>
+/// <summary>Resolves an image's user name to numeric ids, so that the user can own its folders on the host.</summary>
 internal static class ImageUser
 {
     private const int NameAt = 0;
     private const int NumberAt = 2;
     private const int GroupAt = 3;
 
-    /// <param name="engine">Has the image.</param>
-    /// <param name="image">Its id.</param>
+    /// <summary>Returns the user id and group id.</summary>
+    /// <param name="image">The image id.</param>
     /// <param name="user">USER or USER:GROUP, by name or number; empty for root.</param>
-    /// <exception cref="Guard.GuardException">The engine refused, or the image has no such user.</exception>
+    /// <exception cref="Guard.GuardException">The engine rejected the request, or the image has no such user.</exception>
     public static (uint User, uint Group) Find(Engine engine, string image, string user)
     {
         var (name, group) = user.Split(':') is [var first, var second] ? (first, second) : (user, "");

@@ -4,11 +4,11 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// One folder of an image, made layer by layer. A layer says what it adds, and names what it takes away: ".wh.NAME" for one file, ".wh..wh..opq" for all that was in a folder. Layers may be
-/// hostile, so nothing is written through a link.
+/// Builds one folder of an image by applying its layers in order. A layer deletes files with whiteouts: ".wh.NAME" for one file,
+/// ".wh..wh..opq" for a folder's contents. Layers are untrusted, so nothing is written through a link.
 /// </summary>
-/// <param name="folder">Where it is made.</param>
-/// <param name="target">Its path in the image.</param>
+/// <param name="folder">The destination on the host.</param>
+/// <param name="target">The folder's path in the image.</param>
 internal sealed class LayeredFolder(string folder, string target)
 {
     private const string Gone = ".wh.";
@@ -21,7 +21,7 @@ internal sealed class LayeredFolder(string folder, string target)
         return GoneAt(path) is { } gone ? IsIn(gone, target) || IsIn(target, gone) : IsIn(path, target);
     }
 
-    /// <summary>Takes away what the entry says is gone. Do this for a whole layer before <see cref="Add"/>.</summary>
+    /// <summary>Applies the entry if it is a whiteout. Call this for all entries of a layer before <see cref="Add"/>.</summary>
     public void Remove(TarEntry entry)
     {
         if (GoneAt(PathOf(entry.Name)) is not { } gone)
@@ -50,7 +50,7 @@ internal sealed class LayeredFolder(string folder, string target)
 
         if (Libc.ChangeOwner(place, (uint)entry.Uid, (uint)entry.Gid) != 0)
         {
-            throw new IOException($"{place} could not be given to its user: {Libc.LastError()}.");
+            throw new IOException($"The owner of {place} could not be changed: {Libc.LastError()}.");
         }
 
         if (entry.EntryType != TarEntryType.SymbolicLink)
@@ -59,7 +59,7 @@ internal sealed class LayeredFolder(string folder, string target)
         }
     }
 
-    /// <returns>Whether there is something now. Devices and the like belong to the machine.</returns>
+    /// <returns>Whether the entry was created. Devices and other special files are skipped.</returns>
     private bool Make(TarEntry entry, string place)
     {
         if (entry.EntryType == TarEntryType.Directory)
@@ -95,7 +95,7 @@ internal sealed class LayeredFolder(string folder, string target)
         }
     }
 
-    /// <summary>Where a path of the image is; null when it is not below folders alone.</summary>
+    /// <summary>Maps a path in the image to the host. Returns null if one of its parents is not a real directory.</summary>
     private string? PlaceOf(string path)
     {
         var place = folder;
@@ -126,11 +126,16 @@ internal sealed class LayeredFolder(string folder, string target)
         }
     }
 
-    /// <summary>What a layer takes away with an entry of this path; null when it adds something.</summary>
+    /// <summary>Returns the path that a whiteout entry deletes, or null if the entry is not a whiteout.</summary>
     public static string? GoneAt(string path)
     {
         var (above, name) = (path[..path.LastIndexOf('/')], path[(path.LastIndexOf('/') + 1)..]);
-        return name == AllGone ? above : name.StartsWith(Gone, StringComparison.Ordinal) ? $"{above}/{name[Gone.Length..]}" : null;
+        if (name == AllGone)
+        {
+            return above;
+        }
+
+        return name.StartsWith(Gone, StringComparison.Ordinal) ? $"{above}/{name[Gone.Length..]}" : null;
     }
 
     // Names begin with "./", "/" or neither.

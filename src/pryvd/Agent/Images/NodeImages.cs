@@ -9,27 +9,27 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Images;
 
-/// <summary>Images in this node's container engine.</summary>
-/// <param name="enginePath">Socket of the engine; null for the usual ones.</param>
+/// <summary>Manages the images in this node's container engine.</summary>
+/// <param name="enginePath">The engine's socket, or null to try the default paths.</param>
 internal sealed class NodeImages(string? enginePath)
 {
     private const int LoadPatienceMs = 10 * 60_000;
 
     private const int MostWords = 300;
 
-    /// <summary>Folder in a home that says how files began which programs write.</summary>
+    /// <summary>Folder in a home that stores the hashes of the initial contents of writable files.</summary>
     private const string Marks = ".pryvd-files";
 
     private const string NoSpace = "no space left on device";
 
     private static readonly string[] _usualPaths = ["/run/docker.sock", "/run/podman/podman.sock"];
 
-    /// <summary>An engine that was installed meanwhile is found.</summary>
+    /// <summary>Looked up on each access, so that an engine installed later is found.</summary>
     public Engine Engine => new(enginePath ?? _usualPaths.FirstOrDefault(File.Exists) ?? _usualPaths[^1]);
 
-    /// <summary>Whether the engine has what the version needs. People may remove images.</summary>
+    /// <summary>Whether the engine still has the version's image, which an operator may have removed.</summary>
     /// <param name="version">Folder of the version.</param>
-    /// <exception cref="ArtifactException">The engine does not say.</exception>
+    /// <exception cref="ArtifactException">The engine could not be queried.</exception>
     public bool Has(string version)
     {
         try
@@ -42,9 +42,9 @@ internal sealed class NodeImages(string? enginePath)
         }
     }
 
-    /// <summary>Loads an image into the engine where it is missing.</summary>
+    /// <summary>Loads an image into the engine unless it is already there.</summary>
     /// <param name="archive">Path of the artifact.</param>
-    /// <exception cref="ArtifactException">The engine does not take it, or it cannot run here.</exception>
+    /// <exception cref="ArtifactException">The engine rejected the image, or it cannot run on this node.</exception>
     public ImageFacts Load(string archive, ComponentSpec spec)
     {
         try
@@ -64,7 +64,7 @@ internal sealed class NodeImages(string? enginePath)
         }
     }
 
-    /// <summary>Removes the image of a version that nothing needs any more, unless somebody else has it in use.</summary>
+    /// <summary>Removes the image of a version that is no longer needed, unless the image is still in use.</summary>
     public void Forget(string version)
     {
         if (ImageFacts.Read(version) is not { IsOurs: true } facts)
@@ -78,24 +78,24 @@ internal sealed class NodeImages(string? enginePath)
         }
         catch (GuardException)
         {
-            // In use, or the engine is away. It costs space and nothing else.
+            // The image is in use or the engine is unreachable. A leftover image only costs disk space.
         }
     }
 
-    /// <summary>Completes an order: with the image, and with the folders of the home that the container gets.</summary>
-    /// <exception cref="IOException">The image is missing, or a folder cannot be made.</exception>
+    /// <summary>Adds the image and the mounts of the home's folders to a start request.</summary>
+    /// <exception cref="IOException">The image is missing, or a folder cannot be created.</exception>
     public StartOrder Complete(StartOrder order)
     {
         var container = order.Container!;
         var facts = ImageFacts.Read(container.Version) ?? throw new FileNotFoundException($"The image of {order.Instance} is not ready on this node.");
         var locked = container.Settings.GetValueOrDefault(ContainerSettings.ReadOnlyData, []);
 
-        // A folder that lies in another one comes after it, which begins with what the image has there.
+        // Outer folders come first, so that they are populated from the image before nested ones are created.
         var mounts = Targets(container.Data, facts.Volumes, container.Folders).OrderBy(target => container.PlaceOf(target).Length)
             .Select(target => new ContainerMount(FolderOf(container, target, facts), target, locked.Contains(target))).ToList();
         if (container.Files is { } files)
         {
-            // They may have been written before the image was there.
+            // The files may have been rendered before the image's user was known.
             Directory.GetFiles(files, "*", SearchOption.AllDirectories).ToList().ForEach(path => facts.Account?.Own(path, withContents: false));
             mounts.Add(new ContainerMount(files, files, IsReadOnly: true));
             mounts.AddRange(container.FileMounts);
@@ -105,10 +105,12 @@ internal sealed class NodeImages(string? enginePath)
     }
 
     /// <summary>
-    /// The paths that are mounted: those of the component, and what the image wants kept, which would else be lost with the container. A path below
-    /// another is in that one's folder already; as a mount of its own, a link that the container puts there would lead out of the home.
+    /// Returns the container paths to mount: the component's data paths, and the image's volumes, which would otherwise be lost
+    /// with the container. A path below another one is not mounted separately, because the container could replace it with a link
+    /// that leads out of the home.
     /// </summary>
-    /// <param name="folders">Names of folders by their paths. One whose name is a path is shared with others, so it is a mount of its own.</param>
+    /// <param name="folders">Folder names by container path. A folder whose name is a path is shared with other parts, so it gets
+    /// its own mount.</param>
     internal static IReadOnlyList<string> Targets(IEnumerable<string> data, IEnumerable<string> volumes, IReadOnlyDictionary<string, string> folders)
     {
         var all = data.Concat(volumes.Select(path => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path, "/")))).Where(path => path != "/").Distinct(StringComparer.Ordinal).ToList();
@@ -132,7 +134,8 @@ internal sealed class NodeImages(string? enginePath)
         return all;
     }
 
-    // The home has each folder under its path in the container. A container that is not root finds its files its own, whoever wrote them before.
+    // The home stores each folder under its container path. The files are made owned by the container's user, regardless of who
+    // wrote them.
     internal static string FolderOf(ContainerOrder container, string target, ImageFacts facts)
     {
         var place = container.PlaceOf(target);
@@ -154,7 +157,7 @@ internal sealed class NodeImages(string? enginePath)
 
         if (container.Folders.ContainsKey(target))
         {
-            // Other parts may write there as users of their own, so it is given away once, as engines do it.
+            // Other parts may write here as different users, so the owner is set only at creation, as engines do.
             if (isNew)
             {
                 facts.Account?.Own(folder, withContents: true);
@@ -181,7 +184,7 @@ internal sealed class NodeImages(string? enginePath)
         return folder;
     }
 
-    /// <summary>The folder that one lies in, where no part has begun it yet.</summary>
+    /// <summary>Creates the parent folder if no part has created it yet.</summary>
     private static void MakeWay(string place, ImageFacts facts)
     {
         var above = Path.GetDirectoryName(place)!;
@@ -192,7 +195,10 @@ internal sealed class NodeImages(string? enginePath)
         }
     }
 
-    /// <summary>A container can put a link into a folder that it has. A later version that keeps what is below would get any folder of the machine.</summary>
+    /// <summary>
+    /// A container can create a link inside a mounted folder. If a later version mounted a path below that link, it could reach
+    /// any folder of the host.
+    /// </summary>
     private static void RequireNoLink(string home, string place, string target)
     {
         var at = home;
@@ -201,7 +207,7 @@ internal sealed class NodeImages(string? enginePath)
             at = $"{at}/{part}";
             if (new DirectoryInfo(at).LinkTarget is { } elsewhere)
             {
-                throw new IOException($"The container cannot have its folder {target}: {at} is a link to {elsewhere}, which may lead out of its home. Put a folder in its place, or name another one under 'data'.");
+                throw new IOException($"The container's folder {target} cannot be mounted: {at} is a link to {elsewhere}, which may lead out of its home. Replace the link with a folder, or name another one under 'data'.");
             }
         }
     }
@@ -216,7 +222,7 @@ internal sealed class NodeImages(string? enginePath)
             var words = answer.Text();
             EngineProgress.Require(words);
             return engine.Find($"/images/{image.Id}/json") ?? Named(engine, words)
-                ?? throw new EngineException($"the engine did not take it: {Model.Clip.To(words.Trim(), MostWords)}");
+                ?? throw new EngineException($"the engine did not load it: {Model.Clip.To(words.Trim(), MostWords)}");
         }
         catch (EngineException failure) when (failure.Message.Contains(NoSpace, StringComparison.Ordinal))
         {
@@ -224,16 +230,16 @@ internal sealed class NodeImages(string? enginePath)
         }
     }
 
-    // podman tries several formats, and says this among much that is beside the point.
+    // podman tries several formats and buries the disk error among unrelated ones.
     private static EngineException Full(Engine engine, string words)
     {
         var folder = engine.Find("/info") is { } info ? Text(info, "DockerRootDir") : "a folder of its own";
-        return new EngineException($"the disk of the container engine is full ({FaultOf(words)}). It keeps its images in {folder}; make room there, and the node tries again.");
+        return new EngineException($"the disk of the container engine is full ({FaultOf(words)}). It keeps its images in {folder}; free some space there, and the node will retry.");
     }
 
     internal static string FaultOf(string words) => words[..(words.IndexOf(NoSpace, StringComparison.Ordinal) + NoSpace.Length)].Split('(', ')', '\n')[^1].Trim(' ', ':');
 
-    // An engine with another store gives other ids, and says which.
+    // An engine with a different image store assigns a different id, and reports it in its output.
     private static JsonElement? Named(Engine engine, string words)
     {
         const string loaded = "Loaded image";
@@ -242,14 +248,16 @@ internal sealed class NodeImages(string? enginePath)
         return name.Length == 0 ? null : engine.Find($"/images/{name}/json");
     }
 
-    /// <summary>An image is loaded again when docker gets or loses this setting, so that is when to look.</summary>
-    /// <param name="info">What the engine says of itself.</param>
+    /// <summary>
+    /// Checked when an image is loaded, because switching docker's userns-remap on or off causes images to be loaded again.
+    /// </summary>
+    /// <param name="info">The engine's response to /info.</param>
     internal static void RequireOwnNumbers(JsonElement? info)
     {
         if (info is { } given && Texts(given, "SecurityOptions").Any(option => option.Split(',')[0] == "name=userns"))
         {
             throw new EngineException(
-                "docker runs with 'userns-remap', so that users in containers have other numbers than on the machine. They could not reach their data, nor the network of the node. Take it out of /etc/docker/daemon.json and restart docker, or set container_engine to an engine without it, such as podman.");
+                "docker runs with 'userns-remap', so user ids in containers differ from those on the machine. Containers could not reach their data or the node's network. Remove the setting from /etc/docker/daemon.json and restart docker, or set container_engine to an engine without it, such as podman.");
         }
     }
 

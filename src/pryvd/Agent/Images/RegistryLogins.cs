@@ -8,8 +8,8 @@ using Pryvd.Model;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// Logins of registries. They are variables of the cluster or of a node, normally secret: <c>registry_login.HOST</c> is USER:PASSWORD. A port follows the
-/// host after a <c>_</c>.
+/// Looks up registry credentials. They are cluster or node variables, normally secret: <c>registry_login.HOST</c> has the value
+/// USER:PASSWORD. A port is appended to the host with <c>_</c>.
 /// </summary>
 internal sealed class RegistryLogins(NodeHost host, LeaderCalls leader)
 {
@@ -17,9 +17,9 @@ internal sealed class RegistryLogins(NodeHost host, LeaderCalls leader)
     private const string Hub = "docker.io";
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
-    /// <summary>What an engine is told to log in with; empty when there is no login for the image's registry.</summary>
-    /// <exception cref="EngineException">The login is none.</exception>
-    /// <exception cref="Grpc.Core.RpcException">The secret cannot be opened.</exception>
+    /// <summary>Returns the encoded credentials for the engine, or an empty string if the image's registry has none.</summary>
+    /// <exception cref="EngineException">The variable is not a valid login.</exception>
+    /// <exception cref="Grpc.Core.RpcException">The secret cannot be decrypted.</exception>
     public async Task<string> OfAsync(string image, CancellationToken cancel)
     {
         var (registry, key) = (HostOf(image), KeyOf(image));
@@ -34,7 +34,7 @@ internal sealed class RegistryLogins(NodeHost host, LeaderCalls leader)
         var words = JsonElement.Parse(json) is { ValueKind: JsonValueKind.String } text ? text.GetString()!.Split(':', 2) : [];
         return words.Length == 2
             ? Packed(new JsonObject { ["username"] = words[0], ["password"] = words[1], ["serveraddress"] = registry })
-            : throw new EngineException($"The variable {key} is no login; it is USER:PASSWORD.");
+            : throw new EngineException($"The variable {key} is not a valid login; it must be USER:PASSWORD.");
     }
 
     /// <summary>Name of the variable with the login for an image.</summary>

@@ -3,16 +3,17 @@ using System.Security.Cryptography;
 namespace Pryvd.Agent.Images;
 
 /// <summary>
-/// A single file that the program of a container writes. It begins as the component has it. A later text of the component takes its place only while the program has left it as it was, as
-/// packages treat settings.
+/// A single file that a container may modify. It starts with the component's content. New content from the component replaces it
+/// only if the container has not changed it, as package managers treat configuration files.
 /// </summary>
-/// <param name="file">Its path in the home.</param>
-/// <param name="mark">Says what the component had when the file was last written here.</param>
+/// <param name="file">Path of the file in the home.</param>
+/// <param name="mark">File that stores the hash of the content that pryvd last wrote.</param>
 internal sealed class WrittenFile(string file, string mark)
 {
-    /// <param name="text">Path of the file as the component has it now.</param>
-    /// <param name="own">Gives a file to the user of the container.</param>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Creates the file, or updates it if it is unmodified.</summary>
+    /// <param name="text">Path of the component's current content.</param>
+    /// <param name="own">Makes the container's user the owner of a file.</param>
+    /// <exception cref="IOException">The write failed.</exception>
     public void Bring(string text, Action<string> own)
     {
         var next = SumOf(text);

@@ -11,7 +11,9 @@ using Pryvd.Guard.Output;
 
 namespace Pryvd.Agent.Logs;
 
-/// <summary>Reads what the processes of a unit wrote to the journal, over all its runs. journald's own settings decide how much is kept.</summary>
+/// <summary>
+/// Reads the journal output of a unit's processes, across all its runs. Retention is determined by journald's settings.
+/// </summary>
 internal sealed class JournalReader(string unit)
 {
     private const int BufferBytes = 64 << 10;
@@ -19,10 +21,15 @@ internal sealed class JournalReader(string unit)
     private const int MicrosecondsPerMs = 1_000;
     private const int MostCursor = 1_024;
 
-    /// <summary>systemd gives each start of a unit another one. journald asks for it when it gets to a line, and lines of a unit that has ended by then have none.</summary>
+    /// <summary>
+    /// systemd assigns a new id to each start of a unit. journald looks it up when it processes a line, so it is missing if the
+    /// unit has already exited.
+    /// </summary>
     private const string RunField = "_SYSTEMD_INVOCATION_ID";
 
-    /// <summary>Each program that systemd starts writes to a stream of its own. What reaches the journal in other ways has none.</summary>
+    /// <summary>
+    /// Each process that systemd starts writes to its own stream. Entries that reach the journal in other ways have no stream id.
+    /// </summary>
     private const string StreamField = "_STREAM_ID";
 
     private const string UnitField = "_SYSTEMD_UNIT";
@@ -30,10 +37,10 @@ internal sealed class JournalReader(string unit)
     /// <summary>journald does not tell standard output and standard error apart.</summary>
     private const string BothStreams = "journal";
 
-    /// <param name="tail">How many of the last lines; 0 for everything that is kept.</param>
+    /// <summary>Streams the unit's log lines.</summary>
+    /// <param name="tail">Number of last lines, or 0 for all retained lines.</param>
     /// <param name="follow">Whether to continue until cancelled.</param>
-    /// <param name="after">Continues after this position instead of a tail; empty for none.</param>
-    /// <param name="ct">Ends it.</param>
+    /// <param name="after">A cursor to resume after, which overrides the tail. Empty for none.</param>
     /// <exception cref="DriverException">The journal cannot be read.</exception>
     public async IAsyncEnumerable<LogLines> ReadAsync(int tail, bool follow, string after, [EnumeratorCancellation] CancellationToken ct)
     {
@@ -58,10 +65,10 @@ internal sealed class JournalReader(string unit)
         }
     }
 
-    /// <summary>Whether it has the form of a position. Only systemd knows which ones exist.</summary>
+    /// <summary>Checks only the syntax of a cursor. Only systemd knows whether it exists.</summary>
     public static bool IsCursor(string text) => text.Length is > 0 and <= MostCursor && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '=' or ';' or '-' or '_');
 
-    /// <summary>One entry in journalctl's JSON, where text that is not UTF-8 is a list of bytes.</summary>
+    /// <summary>Parses one entry of journalctl's JSON output, in which text that is not UTF-8 is an array of bytes.</summary>
     internal static (LogLine Line, string Cursor, JournalRun Run, string Unit) LineOf(ReadOnlySpan<byte> entry)
     {
         var reader = new Utf8JsonReader(entry);
@@ -76,16 +83,16 @@ internal sealed class JournalReader(string unit)
         return (line, TextOf(fields, "__CURSOR"), new JournalRun(TextOf(fields, RunField), TextOf(fields, StreamField)), TextOf(fields, UnitField));
     }
 
-    /// <summary>The number of an entry in its journal, which its cursor has as <c>i=4e</c>; 0 where it has none.</summary>
+    /// <summary>Returns the sequence number from a cursor's <c>i=4e</c> field, or 0 if it has none.</summary>
     internal static long NumberOf(string cursor) =>
         cursor.Split(';').FirstOrDefault(part => part.StartsWith("i=", StringComparison.Ordinal)) is { } part
         && long.TryParse(part.AsSpan(2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
-    /// <param name="match">Which entries, as <c>FIELD=VALUE</c>.</param>
-    /// <param name="tail">See <see cref="ReadAsync"/>.</param>
-    /// <param name="follow">As above.</param>
-    /// <param name="after">As above.</param>
-    /// <param name="isWhole">Otherwise entries of over 4 KiB have no text.</param>
+    /// <summary>
+    /// Builds the arguments of journalctl. See <see cref="ReadAsync"/> for the tail, follow and after parameters.
+    /// </summary>
+    /// <param name="match">Selects the entries, as <c>FIELD=VALUE</c>.</param>
+    /// <param name="isWhole">If false, entries over 4 KiB have no text.</param>
     internal static IReadOnlyList<string> Arguments(string match, int tail, bool follow, string after, bool isWhole = true)
     {
         // The match selects what the unit's own processes wrote; -u would add systemd's messages about it.
@@ -103,14 +110,15 @@ internal sealed class JournalReader(string unit)
 
         if (follow)
         {
-            // Without --merge it shows only what was written since the machine booted, and in a container often nothing. With it the journals of other machines have to be left out.
+            // Without --merge, --follow shows only the current boot, and in a container often nothing. With --merge, the journals
+            // of other machines must be filtered out.
             arguments.AddRange(["--follow", "--merge", $"_MACHINE_ID={File.ReadAllText("/etc/machine-id").Trim()}"]);
         }
 
         return arguments;
     }
 
-    /// <exception cref="DriverException">There is no journalctl.</exception>
+    /// <exception cref="DriverException">journalctl cannot be run.</exception>
     internal static Process Start(IEnumerable<string> arguments)
     {
         try
@@ -119,7 +127,7 @@ internal sealed class JournalReader(string unit)
         }
         catch (Win32Exception missing)
         {
-            throw new DriverException($"journalctl cannot be run on this node, where the output of components with 'driver: systemd' is read: {missing.Message}", missing);
+            throw new DriverException($"journalctl cannot be run on this node; it is needed to read the output of components with 'driver: systemd': {missing.Message}", missing);
         }
     }
 
@@ -159,12 +167,15 @@ internal sealed class JournalReader(string unit)
     }
 }
 
-/// <summary>What a line of the journal says about the run of its unit that wrote it. Either can be empty.</summary>
-/// <param name="Invocation">The run.</param>
-/// <param name="Stream">The output of one program of it.</param>
+/// <summary>Identifies the run of a unit that wrote a journal line. Either id may be empty.</summary>
+/// <param name="Invocation">Id of the run.</param>
+/// <param name="Stream">Id of one process's output stream.</param>
 internal readonly record struct JournalRun(string Invocation, string Stream)
 {
-    /// <summary>Whether a line after this one is of another run. Without both invocations the streams decide: an instance is one program.</summary>
+    /// <summary>
+    /// Whether the next line belongs to a different run. If an invocation id is missing, the stream ids are compared, because an
+    /// instance is a single program.
+    /// </summary>
     public bool IsBefore(JournalRun next) => Invocation.Length > 0 && next.Invocation.Length > 0
         ? Invocation != next.Invocation
         : Stream.Length > 0 && next.Stream.Length > 0 && Stream != next.Stream;

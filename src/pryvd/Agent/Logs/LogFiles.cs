@@ -3,12 +3,12 @@ using Pryvd.Guard.Output;
 namespace Pryvd.Agent.Logs;
 
 /// <summary>
-/// The files of one instance's output as one stream, while the guard writes and rotates them. The kernel knows the present name of an open file, so
-/// the next file is found however often it was rotated.
+/// Presents the log files of one instance as a single stream while the guard writes and rotates them. The kernel knows the
+/// current name of an open file, so the next file is found after any number of rotations.
 /// </summary>
 internal sealed class LogFiles(string folder)
 {
-    /// <summary>The file after the one with this number, or null when there is none yet.</summary>
+    /// <summary>Opens the file that follows the given number, or returns null if there is none yet.</summary>
     public FileStream? OpenAfter(long number)
     {
         while (true)
@@ -26,22 +26,24 @@ internal sealed class LogFiles(string folder)
         }
     }
 
-    /// <summary>Number of an open file; 0 for the current one.</summary>
+    /// <summary>Returns the number of an open file, or 0 for the current file.</summary>
     public static long NumberOf(FileStream file)
     {
         var name = File.ResolveLinkTarget($"/proc/self/fd/{file.SafeFileHandle.DangerousGetHandle()}", returnFinalTarget: false)?.Name ?? "";
         return long.TryParse(name.Split('.')[0], out var number) ? number : 0;
     }
 
-    /// <summary>Number of an open file; for the current one, the number that it will get.</summary>
+    /// <summary>
+    /// Returns the number of an open file. For the current file, returns the number that it will get when rotated.
+    /// </summary>
     public long PlaceOf(FileStream file)
     {
-        // In this order: if the file is still the current one after the look at the older ones, none of them came from it.
+        // Order matters: if the file is still the current one after the older files were listed, it is not among them.
         var last = LogFolder.Older(folder) is { Count: > 0 } older ? older[^1].Number : 0;
         return NumberOf(file) is > 0 and var number ? number : last + 1;
     }
 
-    /// <summary>Bytes of an open file from an offset on, and of all files that came after it.</summary>
+    /// <summary>Returns the number of bytes after the offset in an open file, plus the size of all later files.</summary>
     public long BytesAfter(FileStream file, long offset)
     {
         var number = NumberOf(file);
@@ -49,18 +51,21 @@ internal sealed class LogFiles(string folder)
         return file.Length - offset + later.Select(path => new FileInfo(path)).Where(other => other.Exists).Sum(other => other.Length);
     }
 
-    /// <summary>Whether the file of this position exists, at least up to there.</summary>
+    /// <summary>Whether the position's file still exists and reaches that offset.</summary>
     public bool Has(OutputPosition position)
     {
         using var file = OpenAfter(position.File - 1);
         return file is not null && PlaceOf(file) == position.File && file.Length >= position.Offset && OutputPosition.HeadOf(file) == position.Head;
     }
 
-    /// <summary>Whether nothing more is written to it.</summary>
+    /// <summary>Whether the file was rotated or deleted, so that nothing more is written to it.</summary>
     public static bool IsOver(FileStream file) =>
         NumberOf(file) > 0 || File.ResolveLinkTarget($"/proc/self/fd/{file.SafeFileHandle.DangerousGetHandle()}", returnFinalTarget: false)?.Name != LogFolder.CurrentName;
 
-    /// <summary>The file and the offset where the last lines begin; null for everything that is kept.</summary>
+    /// <summary>
+    /// Finds where the last lines start: the number of the preceding file, and the offset. Returns (0, 0) if fewer lines are
+    /// retained.
+    /// </summary>
     public (long After, long Offset) StartOf(int lines)
     {
         var older = LogFolder.Older(folder);
@@ -78,7 +83,7 @@ internal sealed class LogFiles(string folder)
         return (0, 0);
     }
 
-    // The file may have been rotated between the look at the folder and the opening.
+    // The file may be rotated between listing the folder and opening it.
     private FileStream? OpenCurrent(long number)
     {
         var current = TryOpen(LogFolder.CurrentOf(folder));
@@ -103,7 +108,7 @@ internal sealed class LogFiles(string folder)
         }
     }
 
-    /// <summary>Counts lines backwards; null when the file has fewer than wanted.</summary>
+    /// <summary>Counts lines backwards from the end. Returns null if the file has fewer lines than wanted.</summary>
     private static long? LineStart(FileStream file, ref long wanted)
     {
         var buffer = new byte[64 << 10];
@@ -115,7 +120,7 @@ internal sealed class LogFiles(string folder)
             file.ReadExactly(piece);
             for (var i = piece.Length - 1; i >= 0; i--)
             {
-                // The last byte ends a line; each one before it begins the line after.
+                // The final newline ends the last line; every earlier newline starts the next line.
                 if (piece[i] == '\n' && wanted-- == 0)
                 {
                     return begin + i + 1;

@@ -13,21 +13,23 @@ internal sealed class LogReader(string folder, TimeProvider clock)
 {
     private static readonly TimeSpan FollowPace = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Who follows the last lines wants to see what happens now. When more than this has come meanwhile, it is left out.</summary>
+    /// <summary>A reader that follows the tail wants current output, so a larger backlog is skipped.</summary>
     private const long MostBehind = 32 << 20;
 
     public bool Exists => Directory.Exists(folder);
 
-    /// <param name="tail">How many of the last lines; 0 for everything that is kept.</param>
-    /// <param name="follow">Whether to continue until cancelled. Who gave a tail then gets no old lines when many new ones come.</param>
-    /// <param name="after">Continues after this position instead of a tail. If the next lines were deleted, it says so and continues with everything that is kept.</param>
-    /// <param name="ct">Ends it.</param>
+    /// <summary>Streams the instance's log lines.</summary>
+    /// <param name="tail">Number of last lines, or 0 for all retained lines.</param>
+    /// <param name="follow">Whether to continue until cancelled. With a tail, lines are skipped if the reader falls far
+    /// behind.</param>
+    /// <param name="after">A position to resume after, which overrides the tail. If the following lines were deleted, a notice
+    /// and all retained lines are returned.</param>
     public async IAsyncEnumerable<LogLines> ReadAsync(int tail, bool follow, OutputPosition? after, [EnumeratorCancellation] CancellationToken ct)
     {
         using var cursor = new OutputCursor(folder, after);
         if (cursor.IsLost)
         {
-            yield return OwnWord("lines may be missing here: the file with the next ones was rotated away meanwhile; the lines that are kept follow");
+            yield return OwnWord("lines may be missing here: their file was deleted by log rotation; the retained lines follow");
         }
         else if (after is null && tail > 0)
         {
@@ -40,7 +42,7 @@ internal sealed class LogReader(string folder, TimeProvider clock)
             ct.ThrowIfCancellationRequested();
             var lines = new LogLines();
 
-            // Of two carriage returns at the end of a line the guard has left one.
+            // If a line ended with two carriage returns, the guard removed only one.
             if (cursor.Next(buffer, (text, _) => lines.Lines.Add(LineOf(text is [.. var rest, (byte)'\r'] ? rest : text))) is var (_, position))
             {
                 lines.Position = position.ToString();
@@ -48,7 +50,7 @@ internal sealed class LogReader(string folder, TimeProvider clock)
                 if (follow && tail > 0 && cursor.BytesLeft is > MostBehind and var behind)
                 {
                     cursor.GoToLast(tail);
-                    yield return OwnWord($"{Quantities.Show(behind)} are left out here, because they came faster than they were read; --since or --tail 0 shows all that is kept");
+                    yield return OwnWord($"{Quantities.Show(behind)} were skipped here because they were written faster than they were read; --since or --tail 0 shows all retained lines");
                 }
             }
             else if (follow)
@@ -62,10 +64,10 @@ internal sealed class LogReader(string folder, TimeProvider clock)
         }
     }
 
-    /// <summary>A message of pryvd itself between the lines.</summary>
+    /// <summary>Creates a line with a message from pryvd itself.</summary>
     public static LogLines OwnWord(string text) => new() { Lines = { new LogLine { Stream = InstanceLog.OwnStream, Text = ByteString.CopyFromUtf8(text) } } };
 
-    /// <summary>A line that is not in the guard's format is taken as a whole, without time and stream.</summary>
+    /// <summary>Parses a line. A line that is not in the guard's format is returned unchanged, without time and stream.</summary>
     internal static LogLine LineOf(ReadOnlySpan<byte> text)
     {
         var timeEnd = text.IndexOf((byte)' ');
@@ -75,7 +77,10 @@ internal sealed class LogReader(string folder, TimeProvider clock)
             : new LogLine { Text = ByteString.CopyFrom(text) };
     }
 
-    /// <summary>There may be millions of lines, and the general parser would take half of the time to read them. The fast one wants seven digits after the second.</summary>
+    /// <summary>
+    /// Uses the fast parser, because with millions of lines the general one would take half of the reading time. The fast parser
+    /// requires seven fractional digits.
+    /// </summary>
     private static long? TimeOf(ReadOnlySpan<byte> text)
     {
         const int milliseconds = 23;
@@ -87,5 +92,13 @@ internal sealed class LogReader(string folder, TimeProvider clock)
             : null;
     }
 
-    private static string StreamOf(ReadOnlySpan<byte> name) => name.SequenceEqual("stdout"u8) ? "stdout" : name.SequenceEqual("stderr"u8) ? "stderr" : Encoding.ASCII.GetString(name);
+    private static string StreamOf(ReadOnlySpan<byte> name)
+    {
+        if (name.SequenceEqual("stdout"u8))
+        {
+            return "stdout";
+        }
+
+        return name.SequenceEqual("stderr"u8) ? "stderr" : Encoding.ASCII.GetString(name);
+    }
 }

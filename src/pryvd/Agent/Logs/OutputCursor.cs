@@ -3,12 +3,12 @@ using Pryvd.Guard.Output;
 namespace Pryvd.Agent.Logs;
 
 /// <summary>
-/// Goes through an instance's output in whole lines, from a position on and over rotations. The file that is read stays open, so that its lines come
-/// even when it is deleted meanwhile.
+/// Reads an instance's output in complete lines, from a position and across rotations. The current file stays open, so its lines
+/// can be read even if it is deleted.
 /// </summary>
 internal sealed class OutputCursor : IDisposable
 {
-    /// <summary>Holds any line of the guard's, with the words that it adds.</summary>
+    /// <summary>Large enough for the longest line that the guard writes, including its prefix.</summary>
     public const int LeastBuffer = LineCutter.MostBytes + 256;
 
     private readonly LogFiles _files;
@@ -16,8 +16,7 @@ internal sealed class OutputCursor : IDisposable
     private long _number;
     private long _offset;
 
-    /// <param name="folder">Of the files.</param>
-    /// <param name="after">Null for everything that is kept.</param>
+    /// <param name="after">The position to resume after, or null to read all retained lines.</param>
     public OutputCursor(string folder, OutputPosition? after)
     {
         _files = new LogFiles(folder);
@@ -25,10 +24,9 @@ internal sealed class OutputCursor : IDisposable
         (_number, _offset) = after is null || IsLost ? (0, 0) : (after.File - 1, after.Offset);
     }
 
-    /// <summary>Whether lines after the position were deleted; it begins with those that are kept.</summary>
+    /// <summary>Whether the lines after the position were deleted. Reading then starts at the oldest retained line.</summary>
     public bool IsLost { get; }
 
-    /// <summary>Bytes that are yet to come.</summary>
     public long BytesLeft => _file is null ? 0 : _files.BytesAfter(_file, _offset);
 
     public void GoToLast(int lines)
@@ -37,10 +35,10 @@ internal sealed class OutputCursor : IDisposable
         (_number, _offset) = _files.StartOf(lines);
     }
 
-    /// <summary>Reads the next lines, as many as the buffer holds.</summary>
-    /// <param name="buffer">Of <see cref="LeastBuffer"/> or more.</param>
-    /// <param name="line">Gets each, and the offset of its end in its file.</param>
-    /// <returns>How many bytes they take, and the position after them; null while there are none.</returns>
+    /// <summary>Reads as many lines as fit into the buffer.</summary>
+    /// <param name="buffer">At least <see cref="LeastBuffer"/> bytes.</param>
+    /// <param name="line">Receives each line and the file offset of its end.</param>
+    /// <returns>The number of bytes read and the position after them, or null if no lines are available.</returns>
     public (int Bytes, OutputPosition After)? Next(byte[] buffer, Action<ReadOnlySpan<byte>, long> line)
     {
         while ((_file ??= _files.OpenAfter(_number)) is { } file)
@@ -49,7 +47,7 @@ internal sealed class OutputCursor : IDisposable
             var length = RandomAccess.Read(file.SafeFileHandle, buffer, _offset);
             var whole = buffer.AsSpan(0, length).LastIndexOf((byte)'\n') + 1;
 
-            // No line of the guard's is that long, so this file is not as it wrote it.
+            // The guard never writes a line this long, so the file was modified. The buffer is treated as one line.
             whole = whole == 0 && length == buffer.Length ? length : whole;
             if (whole > 0)
             {

@@ -5,13 +5,14 @@ using Pryvd.Guard.Output;
 
 namespace Pryvd.Agent.Logs;
 
-/// <summary>A place between two lines of an instance's output.</summary>
-/// <param name="File">Number of the file; for the current one, the number that it will get.</param>
+/// <summary>A position between two lines of an instance's output.</summary>
+/// <param name="File">Number of the file. For the current file, the number that it will get when rotated.</param>
 /// <param name="Offset">In bytes.</param>
-/// <param name="Head">How the file begins, with the time of its first line. Another file may get the same number when all older ones are gone.</param>
+/// <param name="Head">The timestamp at the start of the file. It tells files apart, because a number can be reused after all
+/// older files are deleted.</param>
 internal sealed record OutputPosition(long File, long Offset, string Head)
 {
-    /// <summary>How many bytes of a file are its head.</summary>
+    /// <summary>Length of <see cref="Head"/>.</summary>
     public static readonly int HeadBytes = InstanceLog.TimeFormat.Length;
 
     public static bool TryParse(string text, [NotNullWhen(true)] out OutputPosition? position)
@@ -25,7 +26,7 @@ internal sealed record OutputPosition(long File, long Offset, string Head)
         return position is not null;
     }
 
-    /// <summary>The head of an open file.</summary>
+    /// <summary>Reads the timestamp at the start of an open file.</summary>
     public static string HeadOf(FileStream file)
     {
         Span<byte> head = stackalloc byte[HeadBytes];

@@ -3,13 +3,14 @@ using System.Text;
 
 namespace Pryvd.Agent.Measuring;
 
-/// <summary>What the kernel counts for a container or a unit.</summary>
+/// <summary>Reads the cgroup usage counters of a container or unit.</summary>
 internal sealed class ControlGroups(ProcFile files, string root = "/sys/fs/cgroup", string processes = "/proc")
 {
     private const double Micro = 1_000_000;
 
-    /// <param name="pid">Its main process.</param>
-    /// <returns>Null where it has no group of its own, or where the machine still has the first version of them.</returns>
+    /// <summary>Reads the usage of a process's cgroup.</summary>
+    /// <param name="pid">The main process of the container or unit.</param>
+    /// <returns>Null if the process has no cgroup of its own, or the machine uses cgroup v1.</returns>
     public Usage? Read(int pid)
     {
         if (PathOf(files.Read(string.Create(CultureInfo.InvariantCulture, $"{processes}/{pid}/cgroup"))) is not { Length: > 1 } path
@@ -18,20 +19,20 @@ internal sealed class ControlGroups(ProcFile files, string root = "/sys/fs/cgrou
             return null;
         }
 
-        // The kernel takes back what was only read or written and is not used now.
+        // Inactive page cache is not counted, because the kernel can reclaim it.
         var spare = ProcFile.After(files.Read($"{root}{path}/memory.stat"), "inactive_file"u8);
         var memory = files.Read($"{root}{path}/memory.current") is { Length: > 0 } current ? ProcFile.Number(current, 0) : double.NaN;
         return new Usage(cpu / Micro, memory - spare, Transferred(files.Read($"{root}{path}/io.stat")));
     }
 
-    /// <summary>Of the second version: the line that begins with 0.</summary>
+    /// <summary>Returns the cgroup v2 path, from the line that starts with 0.</summary>
     private static string PathOf(ReadOnlySpan<byte> groups)
     {
         var at = groups.IndexOf("0::"u8);
         return at < 0 ? "" : Encoding.UTF8.GetString(groups[(at + 3)..]).Split('\n')[0];
     }
 
-    /// <summary>Of all disks.</summary>
+    /// <summary>Returns the bytes read and written, summed over all disks.</summary>
     private static double Transferred(ReadOnlySpan<byte> text)
     {
         var sum = 0.0;

@@ -7,17 +7,19 @@ using Pryvd.Model.Copies;
 
 namespace Pryvd.Agent.Measuring;
 
-/// <summary>What takes the room on the disk of the data folder. All files are looked at, so this is asked only when the room is short.</summary>
+/// <summary>
+/// Reports what uses the space on the data folder's disk. It scans all files, so it is only called when space is low.
+/// </summary>
 internal sealed class DiskUse(AgentPaths paths)
 {
     private const int Told = 4;
 
-    /// <summary>What was not looked at by then counts as other files.</summary>
+    /// <summary>Folders that are not scanned within this time count as "other files".</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
-    /// <summary>The largest first, for people: <c>db/0 has 12 GiB, output of instances 1 GiB</c>.</summary>
-    /// <param name="used">Of the whole disk.</param>
-    /// <param name="backups">A folder of this node with backups; empty for none.</param>
+    /// <summary>Describes the largest consumers, for example <c>db/0 12 GiB, output of instances 1 GiB</c>.</summary>
+    /// <param name="used">Bytes used on the entire disk.</param>
+    /// <param name="backups">A local backup folder, or empty.</param>
     public string Describe(long used, string backups)
     {
         var began = Stopwatch.GetTimestamp();
@@ -45,7 +47,7 @@ internal sealed class DiskUse(AgentPaths paths)
         .. backups.Length > 0 ? [(backups, "backups")] : ((string, string)[])[],
     ];
 
-    /// <summary>Beside the home of an instance there may be a former one, or a copy that a job makes.</summary>
+    /// <summary>Besides homes, the folder may contain retired homes and copies made by jobs.</summary>
     private static IEnumerable<(string Folder, string Name)> InstancesIn(string above) =>
         from component in Entries(above)
         from folder in Entries(component)
@@ -71,7 +73,7 @@ internal sealed class DiskUse(AgentPaths paths)
         }
         catch (IOException)
         {
-            // It was deleted meanwhile, which is what everybody waits for.
+            // The folder was deleted during the scan, so it no longer uses space.
             return 0;
         }
     }

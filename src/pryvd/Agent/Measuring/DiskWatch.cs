@@ -9,7 +9,10 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Agent.Measuring;
 
-/// <summary>Looks at the disk of the data folder as long as the daemon runs: keeps the reserve whole, and says when the disk is short of room or slow (M14).</summary>
+/// <summary>
+/// Monitors the data folder's disk while the daemon runs. Refills the reserve, and reports when the disk is low on space or slow
+/// (M14).
+/// </summary>
 internal sealed class DiskWatch(NodeHost host)
 {
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(2);
@@ -44,7 +47,7 @@ internal sealed class DiskWatch(NodeHost host)
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or Store.StoreException)
         {
-            host.Logger.Log(failure.Message == _refusal ? LogLevel.Debug : LogLevel.Warning, "The disk of {Folder} cannot be looked at: {Reason}", host.Folder.Path, failure.Message);
+            host.Logger.Log(failure.Message == _refusal ? LogLevel.Debug : LogLevel.Warning, "The disk of {Folder} cannot be checked: {Reason}", host.Folder.Path, failure.Message);
             _refusal = failure.Message;
         }
     }
@@ -53,7 +56,7 @@ internal sealed class DiskWatch(NodeHost host)
     {
         if (trouble?.Kind != host.Trouble?.Kind)
         {
-            host.Logger.Log(trouble is null ? LogLevel.Information : LogLevel.Warning, "{Trouble}", trouble?.Text ?? $"The disk of {Name} is well again.");
+            host.Logger.Log(trouble is null ? LogLevel.Information : LogLevel.Warning, "{Trouble}", trouble?.Text ?? $"The disk of {Name} is healthy again.");
         }
 
         host.Trouble = trouble;
@@ -61,10 +64,10 @@ internal sealed class DiskWatch(NodeHost host)
 
     private NodeTrouble? Trouble()
     {
-        // A quota, or a small disk, may refuse the log a file where much seems to be free.
+        // With a quota or a small disk, the log may fail to create a file although much space seems free.
         if (_room.Kind != TroubleKind.DiskFull && (host.Session as MemberSession)?.Runner.LogRefusal is { } refusal)
         {
-            return new(TroubleKind.DiskFull, $"The disk of {Name} is full for the node's log: {refusal} The node goes on by itself then.");
+            return new(TroubleKind.DiskFull, $"The disk of {Name} is full for the node's log: {refusal} The node then resumes automatically.");
         }
 
         if (_room.Kind == TroubleKind.None)
@@ -76,7 +79,10 @@ internal sealed class DiskWatch(NodeHost host)
         return _room.Trouble(Name, Taken());
     }
 
-    /// <summary>To look at all files may take minutes. A leader is to make way before, and the reserve to be filled meanwhile.</summary>
+    /// <summary>
+    /// Scanning all files may take minutes, so it runs in the background. It must not delay a leader's handover or the refilling
+    /// of the reserve.
+    /// </summary>
     private string Taken()
     {
         if (_taken is { } known && Now - known.At <= UseIsFresh)
@@ -97,18 +103,27 @@ internal sealed class DiskWatch(NodeHost host)
         return text;
     }
 
-    /// <summary>All of the last flushes took long, or the present one does not come back.</summary>
+    /// <summary>Reports a slow disk if all recent flushes were slow, or the current flush is hanging.</summary>
     private NodeTrouble? Slow()
     {
-        var runner = (host.Session as MemberSession)?.Runner;
-        var took = runner is null ? TimeSpan.Zero : runner.DiskSilence > SlowFlush ? runner.DiskSilence : TimeSpan.FromMilliseconds(runner.FlushSamples.Fastest(SlowFlushes));
-        return took < SlowFlush ? null : new(TroubleKind.DiskSlow, $"The disk of {Name} is slow: it takes {Age.Of((long)took.TotalMilliseconds)} to write the least. It leads only while no other voter can. Look for a failing disk in the kernel's log, and for what else uses it.");
+        var took = TimeSpan.Zero;
+        if ((host.Session as MemberSession)?.Runner is { } runner)
+        {
+            took = runner.DiskSilence > SlowFlush ? runner.DiskSilence : TimeSpan.FromMilliseconds(runner.FlushSamples.Fastest(SlowFlushes));
+        }
+
+        return took < SlowFlush ? null : new(TroubleKind.DiskSlow, $"The disk of {Name} is slow: a small write took {Age.Of((long)took.TotalMilliseconds)}. The node leads only if no other voter can. Check the kernel log for a failing disk, and check what else uses the disk.");
     }
 
-    /// <summary>The folder for them, where it is one of this node.</summary>
+    /// <summary>Returns the backup folder if it is on this node, and otherwise an empty string.</summary>
     private string Backups()
     {
         var to = host.Session is { } session ? BackupSettings.Of(session.Store.Read().State.Vars).To : "";
-        return to.StartsWith('/') ? to : to.Split(':', 2) is [var node, ['/', ..] folder] && node == host.Session!.NodeName ? folder : "";
+        if (to.StartsWith('/'))
+        {
+            return to;
+        }
+
+        return to.Split(':', 2) is [var node, ['/', ..] folder] && node == host.Session!.NodeName ? folder : "";
     }
 }

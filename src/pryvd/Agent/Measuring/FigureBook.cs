@@ -2,25 +2,25 @@ using Pryv.V1;
 
 namespace Pryvd.Agent.Measuring;
 
-/// <summary>All that this node has measured within a day. Thread-safe.</summary>
+/// <summary>The metrics that this node has collected during the last day. Thread-safe.</summary>
 internal sealed class FigureBook
 {
-    /// <summary>Enough for 2,000 instances, in 10 MB. What runs no more makes room first.</summary>
+    /// <summary>Enough for 2,000 instances, in 10 MB. Series of instances that no longer run are evicted first.</summary>
     public const int MostRings = 8_000;
 
-    /// <summary>What <see cref="GetFiguresRequest.Span"/> says for the last day.</summary>
+    /// <summary>The value of <see cref="GetFiguresRequest.Span"/> that selects the last day.</summary>
     public const string Day = "day";
 
-    /// <summary>Begins the subjects that are nodes.</summary>
+    /// <summary>Subject prefix for nodes.</summary>
     public const string Node = "node/";
 
-    /// <summary>Begins those that are instances.</summary>
+    /// <summary>Subject prefix for instances.</summary>
     public const string Instance = "instance/";
 
-    /// <summary>Begins those that are host names.</summary>
+    /// <summary>Subject prefix for host names.</summary>
     public const string Host = "host/";
 
-    /// <summary>That one answer has over time.</summary>
+    /// <summary>Maximum number of host names whose history is returned in one reply.</summary>
     private const int MostHosts = 200;
 
     public static readonly TimeSpan Step = TimeSpan.FromSeconds(10);
@@ -38,9 +38,8 @@ internal sealed class FigureBook
         }
     }
 
-    /// <param name="time">Of the clock.</param>
-    /// <param name="measured">All values of now.</param>
-    /// <param name="most">What this node has.</param>
+    /// <summary>Records one round of samples.</summary>
+    /// <param name="most">This node's capacity.</param>
     public void Add(DateTimeOffset time, IReadOnlyList<Measured> measured, (double Cpu, double Memory, double Disk) most)
     {
         var now = time.ToUnixTimeMilliseconds() / (long)Step.TotalMilliseconds;
@@ -63,7 +62,7 @@ internal sealed class FigureBook
         }
     }
 
-    /// <summary>All subjects of this node now, or one over time.</summary>
+    /// <summary>Returns the current values of all subjects, or the history of one subject.</summary>
     public GetFiguresReply Read(GetFiguresRequest request)
     {
         lock (_gate)
@@ -76,10 +75,20 @@ internal sealed class FigureBook
             {
                 StepMs = step,
                 EndMs = _now * (long)Step.TotalMilliseconds / step * step,
-                Figures = { rings.GroupBy(item => item.Key.Subject, item => (item.Key.Measure, Values: request.Subject.Length == 0 ? [item.Value.Last(_now)] : isDay ? item.Value.Day(_now) : item.Value.Hour(_now))).Select(Of) },
-            };
-        }
-    }
+                            Figures = { rings.GroupBy(item => item.Key.Subject, item => (item.Key.Measure, Values: ValuesOf(item.Value, isCurrent: request.Subject.Length == 0, isDay))).Select(Of) },
+                        };
+                    }
+                }
+
+                private IEnumerable<float> ValuesOf(FigureRing ring, bool isCurrent, bool isDay)
+                {
+                    if (isCurrent)
+                    {
+                        return [ring.Last(_now)];
+                    }
+
+                    return isDay ? ring.Day(_now) : ring.Hour(_now);
+                }
 
     public void Write(BinaryWriter file)
     {
@@ -96,7 +105,7 @@ internal sealed class FigureBook
         }
     }
 
-    /// <summary>Takes the place of what is here.</summary>
+    /// <summary>Replaces the history with the contents of a file.</summary>
     public void Read(BinaryReader file)
     {
         var now = file.ReadInt64();
@@ -123,7 +132,10 @@ internal sealed class FigureBook
         return all;
     }
 
-    /// <summary>Those without any value of the last day go, and where there are too many, those of what runs no more.</summary>
+    /// <summary>
+    /// Removes series without a value in the last day. If there are too many series, also removes those that are no longer
+    /// sampled.
+    /// </summary>
     private void MakeRoom(IReadOnlyList<Measured> measured)
     {
         var present = _rings.Count + measured.Count > MostRings ? measured.Select(one => (one.Subject, one.Measure)).ToHashSet() : null;
@@ -134,6 +146,6 @@ internal sealed class FigureBook
     }
 }
 
-/// <summary>One value of now.</summary>
-/// <param name="Subject">Such as node/n1, instance/core/0 or host/example.com.</param>
+/// <summary>One sample of a metric.</summary>
+/// <param name="Subject">For example node/n1, instance/core/0 or host/example.com.</param>
 internal readonly record struct Measured(string Subject, Measure Measure, double Value);

@@ -4,15 +4,17 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Agent.Measuring;
 
-/// <summary>The figures of this node on its disk, with a checksum. One that is damaged, of another form or of another cluster is not used: only pictures depend on it.</summary>
+/// <summary>
+/// Stores this node's metric history on disk, with a checksum. A file that is damaged, or has another format or cluster, is
+/// ignored, because only charts depend on it.
+/// </summary>
 internal static class FigureFile
 {
     private const long Form = 1;
 
-    /// <param name="path">Of the file.</param>
-    /// <param name="cluster">Id of the cluster that this node is in.</param>
-    /// <param name="book">What is saved.</param>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Writes the history to the file.</summary>
+    /// <param name="cluster">Id of this node's cluster.</param>
+    /// <exception cref="IOException">The write failed.</exception>
     public static void Save(string path, string cluster, FigureBook book)
     {
         using var content = new MemoryStream();
@@ -24,8 +26,9 @@ internal static class FigureFile
         DurableFile.Write(path, content.GetBuffer().AsSpan(0, (int)content.Length), UnixFileMode.UserRead | UnixFileMode.UserWrite);
     }
 
-    /// <returns>Whether it could be used.</returns>
-    /// <inheritdoc cref="Save"/>
+    /// <summary>Loads the history from the file.</summary>
+    /// <returns>False if the file is damaged, or has another format or cluster.</returns>
+    /// <exception cref="IOException">The read failed.</exception>
     public static bool Load(string path, string cluster, FigureBook book)
     {
         var bytes = File.ReadAllBytes(path);

@@ -1,22 +1,22 @@
 namespace Pryvd.Agent.Measuring;
 
 /// <summary>
-/// One figure over the last hour, and in means over the last day. A value takes two bytes, the first half of a float, so it is exact to half a percent. Times are numbers of steps since 1970.
+/// The history of one metric: samples of the last hour and averages of the last day. Each value is stored as the upper two bytes
+/// of a float, which is accurate to half a percent. Times are step numbers since 1970.
 /// </summary>
 internal sealed class FigureRing
 {
-    /// <summary>Of ten seconds.</summary>
+    /// <summary>Number of ten-second steps in an hour.</summary>
     public const int StepsOfHour = 360;
 
-    /// <summary>Of five minutes.</summary>
+    /// <summary>Number of five-minute steps in a day.</summary>
     public const int StepsOfDay = 288;
 
     public const int Bytes = (StepsOfHour + StepsOfDay) * sizeof(ushort);
 
-    /// <summary>Short steps in a long one.</summary>
     public const int InLong = 30;
 
-    /// <summary>What is read where nothing was measured.</summary>
+    /// <summary>The value returned for a step without a sample.</summary>
     public const float Unknown = -1;
 
     private const ushort Nothing = ushort.MaxValue;
@@ -32,7 +32,9 @@ internal sealed class FigureRing
 
     public bool IsEmpty => !_day.AsSpan().ContainsAnyExcept(Nothing);
 
-    /// <summary>Forgets the steps between two times, so that no old value looks new. The clock may also have been set back.</summary>
+    /// <summary>
+    /// Clears the steps between two times, so that old values do not appear as new ones. Also handles a clock that was set back.
+    /// </summary>
     public void Move(long from, long to)
     {
         Clear(_hour, from, to);
@@ -47,7 +49,7 @@ internal sealed class FigureRing
 
     public float Last(long now) => Unpack(_hour[now % StepsOfHour]);
 
-    /// <summary>The oldest value comes first.</summary>
+    /// <summary>Returns the values oldest first.</summary>
     public IEnumerable<float> Hour(long now) => Read(_hour, now);
 
     /// <inheritdoc cref="Hour"/>

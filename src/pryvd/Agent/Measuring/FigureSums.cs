@@ -3,13 +3,17 @@ using Pryv.V1;
 
 namespace Pryvd.Agent.Measuring;
 
-/// <summary>Joins what several nodes say of one subject: of an instance that has moved, or of a host name with several proxies.</summary>
+/// <summary>
+/// Merges the metrics that several nodes report for one subject, such as an instance that moved or a host name with several
+/// proxies.
+/// </summary>
 internal static class FigureSums
 {
     private static readonly Measure[] _measures = Enum.GetValues<Measure>();
 
-    /// <param name="replies">Of nodes whose clocks are nearly the same. One without figures has no time either.</param>
-    /// <param name="isPresent">Whether each has one value, of now.</param>
+    /// <summary>Merges the replies into one.</summary>
+    /// <param name="replies">The nodes' clocks must be nearly in sync. A reply without metrics has no time.</param>
+    /// <param name="isPresent">Whether each series has only its current value.</param>
     public static GetFiguresReply Of(IReadOnlyList<GetFiguresReply> replies, bool isPresent)
     {
         var sum = new GetFiguresReply { EndMs = replies.Max(reply => reply.EndMs), StepMs = replies.Max(reply => reply.StepMs) };
@@ -44,10 +48,9 @@ internal static class FigureSums
         _ => figures.SlowSeconds,
     };
 
-    /// <param name="sum">So far.</param>
-    /// <param name="values">Of another node.</param>
-    /// <param name="late">So many steps before the sum its last value was measured.</param>
-    /// <param name="join">Makes one of two values. Times cannot be summed up.</param>
+    /// <summary>Merges one node's series into the total.</summary>
+    /// <param name="late">Number of steps by which the series ends earlier than the total.</param>
+    /// <param name="join">Combines two values. Latencies cannot be added.</param>
     private static void Add(RepeatedField<float> sum, RepeatedField<float> values, int late, Func<float, float, float> join)
     {
         if (sum.Count == 0)
@@ -58,7 +61,14 @@ internal static class FigureSums
         for (var at = late; at < values.Count; at++)
         {
             var (before, more) = (sum[at - late], values[at]);
-            sum[at - late] = before < 0 ? more : more < 0 ? before : join(before, more);
+            if (before < 0)
+            {
+                sum[at - late] = more;
+            }
+            else
+            {
+                sum[at - late] = more < 0 ? before : join(before, more);
+            }
         }
     }
 }

@@ -7,15 +7,15 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Agent.Measuring;
 
-/// <summary>Measures this node and what runs here while a session runs, and keeps it in a file. Only pictures depend on it, so whatever hangs or fails here holds up nothing else.</summary>
-/// <param name="session">That runs.</param>
-/// <param name="list">Asks the driver what runs here.</param>
-/// <param name="book">Of all sessions.</param>
-/// <param name="traffic">Of the proxies of this node.</param>
-/// <param name="dataDir">Has the file.</param>
+/// <summary>
+/// Samples the metrics of this node and its instances during a session, and saves them to a file. Only charts depend on them, so
+/// a hang or failure here blocks nothing else.
+/// </summary>
+/// <param name="book">The history, shared by all sessions.</param>
+/// <param name="traffic">Request counters of this node's proxies.</param>
 internal sealed class FigureWatch(ClusterSession session, Func<CancellationToken, Task<IReadOnlyList<DriverInstance>>> list, FigureBook book, TrafficBook traffic, string dataDir)
 {
-    /// <summary>Steps between two writes; after a crash so much is missing in the pictures.</summary>
+    /// <summary>Number of steps between saves. A crash loses at most this many.</summary>
     private const int StepsToSave = 30;
 
     private static readonly TimeSpan GuardPatience = TimeSpan.FromSeconds(2);
@@ -31,7 +31,7 @@ internal sealed class FigureWatch(ClusterSession session, Func<CancellationToken
 
     private TimeProvider Clock => session.Parts.Clock;
 
-    /// <param name="ended">Until then; what was measured is saved.</param>
+    /// <summary>Samples until the given task completes, then saves the history.</summary>
     public async Task RunAsync(Task ended)
     {
         var watching = WatchAsync(ended);
@@ -54,7 +54,7 @@ internal sealed class FigureWatch(ClusterSession session, Func<CancellationToken
         }
     }
 
-    /// <summary>All nodes measure at the same moments, so that their values can be summed up.</summary>
+    /// <summary>All nodes sample at the same wall-clock times, so that their values can be added.</summary>
     private TimeSpan UntilNext() => FigureBook.Step - TimeSpan.FromTicks(Clock.GetUtcNow().Ticks % FigureBook.Step.Ticks);
 
     private void Load()
@@ -62,7 +62,7 @@ internal sealed class FigureWatch(ClusterSession session, Func<CancellationToken
         book.Clear();
         if (File.Exists(_path) && !FigureFile.Load(_path, session.ClusterId, book))
         {
-            session.Parts.Logger.LogWarning("{Path} is damaged, or of another version or cluster. The figures of this node begin anew", _path);
+            session.Parts.Logger.LogWarning("{Path} is damaged, or from another version or cluster. The metric history of this node starts empty", _path);
         }
     }
 
@@ -76,8 +76,8 @@ internal sealed class FigureWatch(ClusterSession session, Func<CancellationToken
         }
         catch (Exception failure) when (failure is DriverException or GuardLostException or OperationCanceledException)
         {
-            // The node itself is measured all the same.
-            session.Parts.Logger.LogDebug("What runs here cannot be measured now: {Reason}", failure.Message);
+            // The node's own metrics are still sampled.
+            session.Parts.Logger.LogDebug("The instances of this node cannot be measured now: {Reason}", failure.Message);
             return [];
         }
     }
@@ -109,7 +109,10 @@ internal sealed class FigureWatch(ClusterSession session, Func<CancellationToken
         new($"{FigureBook.Host}{host.Host}", Measuring.Measure.Slow, host.Slow),
     });
 
-    /// <summary>Disks and processes take their time, and the pool has few threads. What fails each time is told once.</summary>
+    /// <summary>
+    /// Uses a dedicated thread, because reading disks and processes is slow and the pool is small. A recurring failure is logged
+    /// as a warning only once.
+    /// </summary>
     private Task OnThreadAsync(Action act) => Task.Factory.StartNew(
         () =>
         {
@@ -119,7 +122,7 @@ internal sealed class FigureWatch(ClusterSession session, Func<CancellationToken
             }
             catch (Exception failure)
             {
-                session.Parts.Logger.Log(failure.Message == _trouble ? LogLevel.Debug : LogLevel.Warning, "The figures of this node are incomplete: {Reason}", failure.Message);
+                session.Parts.Logger.Log(failure.Message == _trouble ? LogLevel.Debug : LogLevel.Warning, "The metrics of this node are incomplete: {Reason}", failure.Message);
                 _trouble = failure.Message;
             }
         },

@@ -3,16 +3,15 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Measuring;
 
-/// <summary>What each instance of this node uses, with all its parts.</summary>
+/// <summary>Measures the resource usage of each instance on this node, summed over its parts.</summary>
 internal sealed class InstanceMeter(ProcFile files)
 {
     private readonly ControlGroups _groups = new(files);
     private readonly ProcessFamilies _families = new(files);
     private readonly NetworkMeter _networks = new(files);
 
-    /// <param name="runs">What runs here.</param>
-    /// <param name="isProcess">Whether it is a child of the guard, and no container or unit.</param>
-    /// <param name="rates">Of counters.</param>
+    /// <summary>Returns the samples for the given runs.</summary>
+    /// <param name="isProcess">Whether an instance is a child process of the guard, rather than a container or unit.</param>
     public IEnumerable<Measured> Read(IReadOnlyList<DriverInstance> runs, Func<InstanceId, bool> isProcess, Rates rates)
     {
         _networks.Begin();

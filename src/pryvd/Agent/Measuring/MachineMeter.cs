@@ -1,16 +1,19 @@
 namespace Pryvd.Agent.Measuring;
 
-/// <summary>What the kernel says of the whole machine.</summary>
+/// <summary>Reads the resource usage of the entire machine from the kernel.</summary>
 internal sealed class MachineMeter(ProcFile files, string dataDir)
 {
     private const double TicksPerSecond = 100;
     private const double Kilo = 1_024;
 
-    /// <summary>Of /proc/stat: user, nice, system, irq, softirq and steal. Idle time and the time of guests, which is in that of users, are left out.</summary>
+    /// <summary>
+    /// Columns of /proc/stat: user, nice, system, irq, softirq and steal. Idle time is excluded, and so is guest time, which is
+    /// already part of user time.
+    /// </summary>
     private static readonly int[] _busy = [1, 2, 3, 6, 7, 8];
 
-    /// <param name="subject">The node.</param>
-    /// <param name="rates">Of counters.</param>
+    /// <summary>Returns the samples and the machine's capacity.</summary>
+    /// <param name="subject">The node's subject name.</param>
     public (IEnumerable<Measured> Measured, (double Cpu, double Memory, double Disk) Most) Read(string subject, Rates rates)
     {
         var processors = files.Read("/proc/stat");

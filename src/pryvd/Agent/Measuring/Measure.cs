@@ -1,32 +1,32 @@
 namespace Pryvd.Agent.Measuring;
 
-/// <summary>What is measured. The numbers stand in the file of figures.</summary>
+/// <summary>The kinds of metrics. The numeric values are stored in the metric file.</summary>
 internal enum Measure : byte
 {
     /// <summary>Cores in use.</summary>
     Cpu = 1,
 
-    /// <summary>Bytes.</summary>
+    /// <summary>Bytes in use.</summary>
     Memory = 2,
 
-    /// <summary>Of a node, bytes in use; of an instance, bytes a second.</summary>
+    /// <summary>For a node, bytes in use. For an instance, bytes per second.</summary>
     Disk = 3,
 
-    /// <summary>Bytes a second.</summary>
+    /// <summary>Bytes per second.</summary>
     Network = 4,
 
-    /// <summary>A second.</summary>
+    /// <summary>Requests per second.</summary>
     Requests = 5,
 
-    /// <summary>A second.</summary>
+    /// <summary>Errors per second.</summary>
     Errors = 6,
 
-    /// <summary>Seconds within which half of the last minute's requests were answered.</summary>
+    /// <summary>Median request latency over the last minute, in seconds.</summary>
     Median = 7,
 
-    /// <summary>The same of 95 %.</summary>
+    /// <summary>95th percentile of request latency over the last minute, in seconds.</summary>
     Late = 8,
 
-    /// <summary>And of 99 %.</summary>
+    /// <summary>99th percentile of request latency over the last minute, in seconds.</summary>
     Slow = 9,
 }

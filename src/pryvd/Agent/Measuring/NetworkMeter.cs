@@ -3,13 +3,16 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Agent.Measuring;
 
-/// <summary>What goes over network devices, as /proc/net/dev counts it.</summary>
+/// <summary>Reads network traffic counters from /proc/net/dev.</summary>
 internal sealed class NetworkMeter(ProcFile files)
 {
     private const string OfNode = "/proc/net/dev";
     private const int FirstSent = 8;
 
-    /// <summary>Networks that were counted in this look. Several programs may share one, and the node's own belongs to nobody.</summary>
+    /// <summary>
+    /// Network namespaces already counted in this round. Several processes may share one, and the node's own is not attributed to
+    /// any instance.
+    /// </summary>
     private readonly HashSet<ulong> _seen = [];
 
     public void Begin()
@@ -18,15 +21,19 @@ internal sealed class NetworkMeter(ProcFile files)
         _seen.Add(FileFacts.OfPath(OfNode)?.Inode ?? 0);
     }
 
-    /// <returns>Bytes in and out; NaN for a process whose network is the node's, or was counted already.</returns>
+    /// <returns>Bytes received and sent. NaN if the process uses the node's network or one that was already counted.</returns>
     public double Read(int pid)
     {
-        // Each network has a file of its own. To ask for the network itself takes a right that the daemon does not have.
+        // The file's inode identifies the network namespace. Querying the namespace itself requires a capability that the daemon
+        // lacks.
         var path = string.Create(CultureInfo.InvariantCulture, $"/proc/{pid}/net/dev");
         return FileFacts.OfPath(path) is { } facts && _seen.Add(facts.Inode) ? Bytes(files.Read(path), name => name != "lo") : double.NaN;
     }
 
-    /// <summary>Bridges and tunnels carry what a real device carries, too. Where there is no real one, as in a container, all but the loopback device count.</summary>
+    /// <summary>
+    /// Bridges and tunnels are excluded, because their traffic also passes a physical device. If there is none, as in a
+    /// container, all devices except loopback count.
+    /// </summary>
     public static bool IsOfMachine(string name) => name != "lo" && (Directory.Exists($"/sys/class/net/{name}/device") || !_hasDevices.Value);
 
     private static readonly Lazy<bool> _hasDevices = new(() => Directory.Exists("/sys/class/net") && Directory.EnumerateDirectories("/sys/class/net").Any(device => Directory.Exists($"{device}/device")));

@@ -4,12 +4,12 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Agent.Measuring;
 
-/// <summary>Reads small files of the kernel. Thousands are read at once, so nothing but the buffer is made for each. For one thread.</summary>
+/// <summary>Reads small kernel files into a reused buffer, because thousands are read per round. Not thread-safe.</summary>
 internal sealed class ProcFile
 {
     private readonly byte[] _buffer = new byte[16 << 10];
 
-    /// <summary>Empty where there is no such file, or where it may not be read. Valid until the next call.</summary>
+    /// <summary>Returns an empty span if the file is missing or unreadable. The span is valid until the next call.</summary>
     public ReadOnlySpan<byte> Read(string path)
     {
         var file = Sys.Open(path, Sys.ReadOnly | Sys.CloseOnExec, 0);
@@ -23,7 +23,7 @@ internal sealed class ProcFile
         return _buffer.AsSpan(0, (int)Math.Max(0, length));
     }
 
-    /// <summary>The number at a place among words, from 0 on; 0 where there is none.</summary>
+    /// <summary>Parses the whitespace-separated field at a zero-based index. Returns 0 if there is none.</summary>
     public static long Number(ReadOnlySpan<byte> text, int place)
     {
         foreach (var word in text.SplitAny(" \t\n"u8))
@@ -37,7 +37,9 @@ internal sealed class ProcFile
         return 0;
     }
 
-    /// <summary>The number after a word that begins a line, such as 'MemTotal:'; NaN where there is no such line.</summary>
+    /// <summary>
+    /// Parses the number after a label at the start of a line, such as 'MemTotal:'. Returns NaN if there is no such line.
+    /// </summary>
     public static double After(ReadOnlySpan<byte> text, ReadOnlySpan<byte> name)
     {
         foreach (var line in text.Split((byte)'\n'))

@@ -3,12 +3,13 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Agent.Measuring;
 
-/// <summary>What programs use with all that they have started, from one look at all processes.</summary>
+/// <summary>Measures the usage of processes including their descendants, with one scan of all processes.</summary>
 internal sealed class ProcessFamilies(ProcFile files)
 {
     private const double TicksPerSecond = 100;
 
-    /// <param name="heads">Pids of the programs. Each leads a session.</param>
+    /// <summary>Returns the usage of each process tree.</summary>
+    /// <param name="heads">Pids of the root processes, each of which is a session leader.</param>
     public Dictionary<int, Usage> Read(IReadOnlySet<int> heads)
     {
         var processes = heads.Count == 0 ? [] : All();
@@ -16,7 +17,7 @@ internal sealed class ProcessFamilies(ProcFile files)
             .GroupBy(one => one.Head, one => one.Pid).ToDictionary(family => family.Key, family => Sum(family, processes));
     }
 
-    /// <summary>Programs share memory, which counts once. Who reads and writes how much only the owner of a process may know.</summary>
+    /// <summary>Shared memory is counted once. Disk I/O is not reported, because only a process's owner may read it.</summary>
     private Usage Sum(IEnumerable<int> family, Dictionary<int, Process> processes)
     {
         var (cpu, own, shared) = (0.0, 0L, 0L);
@@ -30,7 +31,7 @@ internal sealed class ProcessFamilies(ProcFile files)
         return new Usage(cpu, (own + shared) * (double)Environment.SystemPageSize, double.NaN);
     }
 
-    /// <summary>A child belongs to its parents. One whose parent has ended is still in the session.</summary>
+    /// <summary>Finds the root through the parent chain, or through the session if a parent has exited.</summary>
     private static int HeadOf(int pid, IReadOnlySet<int> heads, Dictionary<int, Process> processes)
     {
         for (var (at, steps) = (pid, 0); steps < processes.Count && processes.TryGetValue(at, out var process); (at, steps) = (process.Parent, steps + 1))
@@ -58,7 +59,9 @@ internal sealed class ProcessFamilies(ProcFile files)
         return all;
     }
 
-    /// <summary>See proc_pid_stat(5). The name of the program may hold spaces and brackets. The time of children that have ended counts, too.</summary>
+    /// <summary>
+    /// See proc_pid_stat(5). The program name may contain spaces and parentheses. CPU time includes exited children.
+    /// </summary>
     internal static Process? Parse(ReadOnlySpan<byte> stat)
     {
         var rest = stat[(stat.LastIndexOf((byte)')') + 1)..];
@@ -66,6 +69,6 @@ internal sealed class ProcessFamilies(ProcFile files)
             : new Process((int)ProcFile.Number(rest, 1), (int)ProcFile.Number(rest, 3), (ProcFile.Number(rest, 11) + ProcFile.Number(rest, 12) + ProcFile.Number(rest, 13) + ProcFile.Number(rest, 14)) / TicksPerSecond);
     }
 
-    /// <param name="Cpu">Seconds.</param>
+    /// <param name="Cpu">CPU time in seconds.</param>
     internal readonly record struct Process(int Parent, int Session, double Cpu);
 }

@@ -1,7 +1,7 @@
 namespace Pryvd.Agent.Measuring;
 
-/// <summary>What a program has used. What is not known is NaN.</summary>
-/// <param name="Cpu">Seconds of processor time since it began.</param>
-/// <param name="Memory">Bytes now.</param>
-/// <param name="Disk">Bytes that it has read and written.</param>
+/// <summary>The resource usage of a program. Unknown values are NaN.</summary>
+/// <param name="Cpu">CPU seconds since its start.</param>
+/// <param name="Memory">Bytes currently in use.</param>
+/// <param name="Disk">Total bytes read and written.</param>
 internal readonly record struct Usage(double Cpu, double Memory, double Disk);

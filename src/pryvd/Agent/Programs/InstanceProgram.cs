@@ -9,24 +9,33 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Agent.Programs;
 
-/// <summary>A program that somebody runs in an instance of this node, with its standard streams at that person. It gets a hangup when nobody is there any more, and is killed if it goes on.</summary>
-/// <param name="driver">Runs it.</param>
-/// <param name="to">The person.</param>
+/// <summary>
+/// A program that an operator runs in an instance on this node, with its standard streams connected to the client. When the
+/// client disconnects, the program gets SIGHUP and is killed if it keeps running.
+/// </summary>
+/// <param name="to">The stream to the client.</param>
 internal sealed class InstanceProgram(IDriver driver, IServerStreamWriter<ProgramOutput> to) : IDisposable
 {
-    /// <summary>For what a program saves after its hangup.</summary>
+    /// <summary>Time for the program to clean up after SIGHUP.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
 
-    /// <summary>What it left behind may have its output open for ever.</summary>
+    /// <summary>
+    /// Reading stops after this long without output, because a leftover child process may keep the output open forever.
+    /// </summary>
     private static readonly TimeSpan Quiet = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>It may write for ever, too. What the program itself wrote has been read by then, unless the person is slow.</summary>
+    /// <summary>
+    /// Upper limit for draining, because a leftover child process may also write forever. The program's own output has been read
+    /// by then, unless the client is slow.
+    /// </summary>
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(2);
 
     private const int PieceBytes = 64 << 10;
     private const int KilledExitCode = 137;
 
-    /// <summary>Becomes the program with the terminal as its own, which a session gets by opening one.</summary>
+    /// <summary>
+    /// Executes the program with the terminal as its controlling terminal, which a session acquires by opening it.
+    /// </summary>
     private const string EnterTerminal = "exec \"$@\" <>\"$0\" >&0 2>&0";
 
     private readonly SemaphoreSlim _turn = new(1);
@@ -42,13 +51,12 @@ internal sealed class InstanceProgram(IDriver driver, IServerStreamWriter<Progra
     private int _pieces;
     private int _sending;
 
-    /// <param name="order">The program.</param>
-    /// <param name="size">Of the terminal; null for pipes.</param>
-    /// <param name="from">The person.</param>
-    /// <param name="over">When nobody is there any more.</param>
-    /// <returns>When the person knows how it ended.</returns>
-    /// <exception cref="DriverException">It could not be run, or was lost.</exception>
-    /// <exception cref="IOException">There is no terminal for it.</exception>
+    /// <summary>Runs the program, and returns after its exit status was sent to the client.</summary>
+    /// <param name="size">Terminal size, or null to use pipes.</param>
+    /// <param name="from">The stream from the client.</param>
+    /// <param name="over">Signals that the client has disconnected.</param>
+    /// <exception cref="DriverException">The program could not be started, or was lost.</exception>
+    /// <exception cref="IOException">No terminal could be allocated.</exception>
     public async Task RunAsync(CommandOrder order, TerminalSize? size, IAsyncStreamReader<ProgramInput> from, CancellationToken over)
     {
         _terminal = size is not null && order.Inside is null ? PseudoTerminal.Open() : null;
@@ -61,7 +69,7 @@ internal sealed class InstanceProgram(IDriver driver, IServerStreamWriter<Progra
             : _terminal.ReadAsync(shown => SendAsync(new ProgramOutput { Data = UnsafeByteOperations.UnsafeWrap(shown) }).GetAwaiter().GetResult());
         try
         {
-            var end = await driver.RunAsync(ready, _kill.Token).ConfigureAwait(false) ?? throw new DriverException("The guard of this node is older than its daemon and runs no programs for people. Restart pryvd-guard when its leased instances may stop.");
+            var end = await driver.RunAsync(ready, _kill.Token).ConfigureAwait(false) ?? throw new DriverException("The guard of this node is older than its daemon and cannot run interactive programs. Restart pryvd-guard when its leased instances may stop.");
             await FinishAsync(showing).ConfigureAwait(false);
             await EndAsync(end.ExitCode ?? KilledExitCode).ConfigureAwait(false);
         }
@@ -75,8 +83,8 @@ internal sealed class InstanceProgram(IDriver driver, IServerStreamWriter<Progra
         }
     }
 
-    /// <summary>Asks it to end, as the end of a connection does.</summary>
-    /// <param name="reason">For the person; empty when nobody is there.</param>
+    /// <summary>Asks the program to exit, as a closed connection does.</summary>
+    /// <param name="reason">Shown to the client. Empty if the client is gone.</param>
     public void HangUp(string reason)
     {
         if (_kill.IsCancellationRequested)
@@ -117,10 +125,10 @@ internal sealed class InstanceProgram(IDriver driver, IServerStreamWriter<Progra
         return order with { Command = ["/bin/sh", "-c", EnterTerminal, terminal.Path, .. order.Command], Input = NullDevice.Path };
     }
 
-    /// <summary>By which another process opens its end of a pipe.</summary>
+    /// <summary>Returns the path through which another process opens its end of the pipe.</summary>
     private static string PathOf(AnonymousPipeServerStream pipe) => $"/proc/{Environment.ProcessId}/fd/{pipe.ClientSafePipeHandle.DangerousGetHandle()}";
 
-    /// <summary>Passes on what the person types or sends, until the program has ended.</summary>
+    /// <summary>Forwards the client's input until the program has exited.</summary>
     private async Task FeedAsync(IAsyncStreamReader<ProgramInput> from)
     {
         try
@@ -171,7 +179,7 @@ internal sealed class InstanceProgram(IDriver driver, IServerStreamWriter<Progra
         }
         catch (Exception closed) when (closed is IOException or ObjectDisposedException)
         {
-            // The program reads no more, and may go on for long.
+            // The program closed its input, but may keep running.
         }
     }
 
@@ -184,7 +192,7 @@ internal sealed class InstanceProgram(IDriver driver, IServerStreamWriter<Progra
         }
     }
 
-    /// <summary>What a program writes when nobody is there any more is read all the same, so that it can come to its end.</summary>
+    /// <summary>After the client disconnects, output is still read and discarded, so that the program does not block.</summary>
     private async Task SendAsync(ProgramOutput piece)
     {
         Interlocked.Increment(ref _pieces);
@@ -207,7 +215,8 @@ internal sealed class InstanceProgram(IDriver driver, IServerStreamWriter<Progra
 
     private async Task FinishAsync(Task showing)
     {
-        // What the program had open is closed with it. Without these ends, reading comes to the end of what it wrote.
+        // The program's ends of the pipes closed when it exited. Closing these copies lets the readers reach the end of its
+        // output.
         _output.DisposeLocalCopyOfClientHandle();
         _errors.DisposeLocalCopyOfClientHandle();
         var end = Deadline.In(Longest);

@@ -9,15 +9,18 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Programs;
 
-/// <summary>Makes the order for a program that somebody runs in an instance of this node: in its container, or on the machine with its user, folder, variables and limits.</summary>
+/// <summary>
+/// Builds the command for a program that an operator runs in an instance on this node: in its container, or on the host with the
+/// instance's user, folder, variables and limits.
+/// </summary>
 internal static class ProgramOrders
 {
     private const string TerminalType = "TERM";
     private static readonly string[] Shell = ["sh", "-c", "if command -v bash >/dev/null 2>&1; then exec bash; else exec sh; fi"];
 
-    /// <exception cref="Grpc.Core.RpcException">There is nothing to get into.</exception>
-    /// <exception cref="FileNotFoundException">There is no such program.</exception>
-    /// <exception cref="DriverException">The driver does not answer.</exception>
+    /// <exception cref="Grpc.Core.RpcException">The instance is not on this node, or has no container or folder yet.</exception>
+    /// <exception cref="FileNotFoundException">The executable does not exist.</exception>
+    /// <exception cref="DriverException">The driver does not respond.</exception>
     public static async Task<CommandOrder> OfAsync(AgentParts parts, InstanceId instance, ProgramOrder asked, CancellationToken cancel)
     {
         var state = parts.Session.Store.Read().State;
@@ -35,9 +38,9 @@ internal static class ProgramOrders
     {
         var runs = await parts.Driver.ListAsync(cancel).ConfigureAwait(false);
         var run = runs.LastOrDefault(run => run.Instance == order.Instance && run is { End: null, IsStarting: false, ProgramEnded: false })
-            ?? throw Errors.Conflict($"{order.Instance} does not run now, so it has no container to run a program in. 'pryvd component explain {order.Instance.Whole}' says why, and 'pryvd logs {order.Instance}' what it said last.");
+            ?? throw Errors.Conflict($"{order.Instance} is not running, so it has no container to run a program in. 'pryvd component explain {order.Instance.Whole}' says why, and 'pryvd logs {order.Instance}' shows its last output.");
 
-        // Its engine knows the variables, the folder and the user that the container has.
+        // The engine supplies the container's variables, working directory and user.
         var environment = new Dictionary<string, string>();
         return OrderOf(CommandOf(asked), Typed(environment, asked), "/", asked.User) with
         {
@@ -51,7 +54,7 @@ internal static class ProgramOrders
         var state = parts.Session.Store.Read().State;
         var reading = new Reading(order, new ClusterFacts(state, parts.Self, null), parts.Secrets);
 
-        // What has no value is missing; somebody may be here to see to that.
+        // Variables without a value are omitted, because the operator may be here to investigate exactly that.
         var (values, _) = await reading.ValuesAsync(cancel).ConfigureAwait(false);
         var configuration = Configuration.None with { Values = values, Secrets = reading.OpenSecrets(), Role = RoleFacts.Of(state, order) };
         var environment = StartOrders.EnvironmentOf(order, parts.Self, parts.Session.Epoch, configuration);

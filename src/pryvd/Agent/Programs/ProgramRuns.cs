@@ -11,7 +11,10 @@ using Job = Pryvd.Model.Jobs.Job;
 
 namespace Pryvd.Agent.Programs;
 
-/// <summary>The programs that people run in instances of this node. Each ends at the latest when its instance is stopped or a job works with its data, since it may write to that.</summary>
+/// <summary>
+/// Tracks the programs that operators run in instances on this node. Such a program may write to the instance's data, so it is
+/// terminated when the instance is stopped or a job takes over that data.
+/// </summary>
 internal sealed class ProgramRuns
 {
     private const int Most = 64;
@@ -20,17 +23,17 @@ internal sealed class ProgramRuns
     private readonly ConcurrentDictionary<InstanceProgram, InstanceId> _running = new();
     private int _count;
 
-    /// <summary>Whether one still runs in an instance.</summary>
+    /// <summary>Whether a program is still running in the instance.</summary>
     public bool AreIn(InstanceId instance) => _running.Values.Contains(instance);
 
-    /// <exception cref="RpcException">It was not run; the message says why.</exception>
+    /// <exception cref="RpcException">The program could not be started.</exception>
     public async Task RunAsync(AgentParts parts, ProgramOrder asked, IAsyncStreamReader<ProgramInput> from, IServerStreamWriter<ProgramOutput> to, CancellationToken over)
     {
         try
         {
             if (Interlocked.Increment(ref _count) > Most)
             {
-                throw new RpcException(new Status(StatusCode.ResourceExhausted, $"People run {Most} programs in instances of this node, which is the most that may be; end some."));
+                throw new RpcException(new Status(StatusCode.ResourceExhausted, $"Operators are already running {Most} programs in instances of this node, which is the limit; exit some of them."));
             }
 
             _ = InstanceId.TryParseWithPart(asked.Instance, out var instance);
@@ -40,10 +43,11 @@ internal sealed class ProgramRuns
             _running[program] = instance.Whole;
             try
             {
-                // Looked at after it is known here: a job waits for all that it finds, and whoever comes later finds the job.
+                // Checked after the session is registered: a job waits for all sessions that it finds, and a later session finds
+                // the job.
                 if (JobOf(parts, instance.Whole) is { } job)
                 {
-                    throw Errors.Conflict($"Job {job.Id} ({job.Kind}) works with the data of {instance.Whole}; 'pryvd job watch {job.Id}' follows that.");
+                    throw Errors.Conflict($"Job {job.Id} ({job.Kind}) is using the data of {instance.Whole}; follow it with 'pryvd job watch {job.Id}'.");
                 }
 
                 var order = await ProgramOrders.OfAsync(parts, instance, asked, over).ConfigureAwait(false);
@@ -71,7 +75,7 @@ internal sealed class ProgramRuns
         }
     }
 
-    /// <summary>One that has the instance to itself, such as a move at its last copy.</summary>
+    /// <summary>Returns the job that has exclusive use of the instance, such as a move during its final copy.</summary>
     private static Job? JobOf(AgentParts parts, InstanceId instance) => JobRules.Held(parts.Session.Store.Read().State).GetValueOrDefault(instance);
 
     private static async Task EndWithAsync(AgentParts parts, InstanceId instance, InstanceProgram program, CancellationToken over)
@@ -85,12 +89,23 @@ internal sealed class ProgramRuns
                 await Task.Delay(Pace, over).ConfigureAwait(false);
             }
 
-            program.HangUp(Here() is null ? $"{instance} has left node {parts.Self.Name}" : JobOf(parts, instance) is { } job ? $"job {job.Id} ({job.Kind}) works with the data of {instance}" : $"{instance} is being stopped");
+            if (Here() is null)
+            {
+                program.HangUp($"{instance} has left node {parts.Self.Name}");
+            }
+            else if (JobOf(parts, instance) is { } job)
+            {
+                program.HangUp($"job {job.Id} ({job.Kind}) is using the data of {instance}");
+            }
+            else
+            {
+                program.HangUp($"{instance} is being stopped");
+            }
         }
         catch (StoreException)
         {
-            // This session is over, and nobody else would end the program when the instance moves.
-            program.HangUp($"node {parts.Self.Name} is between two steps of its membership");
+            // The cluster session has ended, so nothing else would stop the program if the instance moved.
+            program.HangUp($"node {parts.Self.Name} is changing its cluster membership");
         }
     }
 }

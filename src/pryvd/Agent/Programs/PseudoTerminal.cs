@@ -3,7 +3,10 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Agent.Programs;
 
-/// <summary>A terminal for a program on this machine; the person's end is here. When it is closed, the kernel sends a hangup to what runs in it.</summary>
+/// <summary>
+/// The master side of a pseudo-terminal for a program on this machine. When it is closed, the kernel sends SIGHUP to the
+/// processes in the terminal.
+/// </summary>
 internal sealed class PseudoTerminal : IDisposable
 {
     private const string Library = "libc";
@@ -20,10 +23,10 @@ internal sealed class PseudoTerminal : IDisposable
 
     private PseudoTerminal(int master, string path) => (_master, Path) = (master, path);
 
-    /// <summary>The program's end.</summary>
+    /// <summary>Path of the program's side of the terminal.</summary>
     public string Path { get; }
 
-    /// <exception cref="IOException">The machine has none left.</exception>
+    /// <exception cref="IOException">No pseudo-terminal is available.</exception>
     public static PseudoTerminal Open()
     {
         var name = new byte[64];
@@ -35,7 +38,7 @@ internal sealed class PseudoTerminal : IDisposable
 
         var reason = Sys.LastError();
         _ = master < 0 ? 0 : Sys.Close(master);
-        throw new IOException($"This node has no terminal for the program: {reason}.");
+        throw new IOException($"This node could not allocate a terminal for the program: {reason}.");
     }
 
     public void Resize(int columns, int rows)
@@ -47,7 +50,7 @@ internal sealed class PseudoTerminal : IDisposable
         }
     }
 
-    /// <summary>As if it was typed. What a closed terminal gets is lost.</summary>
+    /// <summary>Writes input as if it were typed. Input to a closed terminal is discarded.</summary>
     public async Task WriteAsync(ReadOnlyMemory<byte> typed, CancellationToken cancel)
     {
         for (var rest = typed.ToArray(); rest.Length > 0;)
@@ -55,7 +58,7 @@ internal sealed class PseudoTerminal : IDisposable
             var written = Do(() => Sys.Write(_master, rest, rest.Length));
             if (written < 0)
             {
-                // The program reads nothing, and its line is full.
+                // The program is not reading, and the input buffer is full.
                 await Task.Delay(Pause, cancel).ConfigureAwait(false);
             }
             else if (written == 0)
@@ -67,7 +70,7 @@ internal sealed class PseudoTerminal : IDisposable
         }
     }
 
-    /// <summary>Reads what is shown, until nothing runs in the terminal any more or it is closed. Takes a thread of its own.</summary>
+    /// <summary>Reads output on a dedicated thread until the terminal is closed or no process has it open.</summary>
     public Task ReadAsync(Action<ReadOnlyMemory<byte>> show)
     {
         _isRead = true;
@@ -132,12 +135,23 @@ internal sealed class PseudoTerminal : IDisposable
         }
     }
 
-    /// <summary>0 when the terminal is closed or nobody is at the other end; -1 when it has to wait.</summary>
+    /// <summary>Returns the byte count, 0 if the terminal is closed on either side, or -1 if the call must be retried.</summary>
     private nint Do(Func<nint> call)
     {
         lock (_gate)
         {
-            return _isClosed ? 0 : call() is >= 0 and var done ? done : Marshal.GetLastPInvokeError() is Sys.WouldBlock or Sys.Interrupted ? -1 : 0;
+            if (_isClosed)
+            {
+                return 0;
+            }
+
+            var done = call();
+            if (done >= 0)
+            {
+                return done;
+            }
+
+            return Marshal.GetLastPInvokeError() is Sys.WouldBlock or Sys.Interrupted ? -1 : 0;
         }
     }
 

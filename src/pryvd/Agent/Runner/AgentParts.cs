@@ -17,10 +17,10 @@ using Actor = Pryvd.Model.Actor;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>Everything that the agent needs to carry out the effects of its core.</summary>
+/// <summary>The dependencies that the agent needs to carry out the effects of its core.</summary>
 internal sealed record AgentParts
 {
-    /// <summary>The present values; the address may change.</summary>
+    /// <summary>Returns the node's current description, because its address may change.</summary>
     public required Func<AgentSelf> SelfNow { get; init; }
 
     public AgentSelf Self => SelfNow();
@@ -29,7 +29,7 @@ internal sealed record AgentParts
 
     public required IDriver Driver { get; init; }
 
-    /// <summary>That people run in instances of this node.</summary>
+    /// <summary>Programs that operators run in instances on this node.</summary>
     public required ProgramRuns Programs { get; init; }
 
     public required MemoryFile Memory { get; init; }
@@ -48,20 +48,20 @@ internal sealed record AgentParts
 
     public required InstanceCounts Counts { get; init; }
 
-    /// <summary>Of the hooks that run for users.</summary>
+    /// <summary>Serializes the hooks that run for each user.</summary>
     public UserTurns Turns { get; } = new();
 
     public required HookRunner Hooks { get; init; }
 
-    /// <summary>What was done for jobs.</summary>
+    /// <summary>The results of work done for jobs.</summary>
     public required WorkMemory Work { get; init; }
 
-    /// <summary>Whether systemd runs this daemon, and so starts it again with the machine.</summary>
+    /// <summary>Whether the daemon runs under systemd and is therefore started again after a reboot.</summary>
     public required bool IsService { get; init; }
 
     public required RestartBook Restarts { get; init; }
 
-    /// <summary>Takes the compose projects that run here again after they were taken over.</summary>
+    /// <summary>Receives the compose projects that are running on this node again although pryvd took them over.</summary>
     public required Action<IReadOnlyList<ReturnedProject>> TellReturned { get; init; }
 
     /// <summary>Data of instances that went on elsewhere without it, as <see cref="NodeWarningKind.DataLeftBehind"/> names it.</summary>
@@ -71,19 +71,19 @@ internal sealed record AgentParts
 
     public ServedCertificates Certificates { get; } = new();
 
-    /// <summary>That this node keeps.</summary>
+    /// <summary>The standbys that this node keeps.</summary>
     public StandbyBook Standbys { get; } = new();
 
-    /// <summary>Takes an instance that runs out of service until people who have left are deleted there.</summary>
+    /// <summary>Takes a running instance out of service until the data of removed users is deleted from it.</summary>
     public Action<InstanceId> HoldBack { get; set; } = _ => { };
 
-    /// <summary>Keeps copies of artifacts, until it is cancelled.</summary>
+    /// <summary>Mirrors artifacts to this node until cancelled.</summary>
     public required Func<CancellationToken, Task> Mirror { get; init; }
 
     private const string ReportMethod = "/pryv.internal.v1.Peer/ReportAgent";
 
-    /// <summary>Sends one report to the leader, whichever node that is.</summary>
-    /// <exception cref="RpcException">No leader took it in time.</exception>
+    /// <summary>Sends one report to the current leader.</summary>
+    /// <exception cref="RpcException">No leader accepted the report in time.</exception>
     public async Task<AgentReportReply> ReportAsync(AgentReport report, TimeSpan patience, CancellationToken cancel)
     {
         report.ClockMs = Session.Parts.Clock.GetUtcNow().ToUnixTimeMilliseconds();
@@ -100,7 +100,9 @@ internal sealed record AgentParts
         return reply;
     }
 
-    /// <summary>Nodes that may have an artifact: first those with instances of it, then members, then all others.</summary>
+    /// <summary>
+    /// Returns the nodes that may have an artifact: first those whose instances use it, then members, then all others.
+    /// </summary>
     public static IReadOnlyList<ArtifactPeer> PeersFor(ClusterSession session, string sha256)
     {
         var state = session.Store.Read().State;
@@ -110,7 +112,7 @@ internal sealed record AgentParts
         return [.. nodes.OrderBy(n => !holders.Contains(n.Id)).ThenBy(n => n.Member.IsNone).Select(n => new ArtifactPeer(n.Name, () => session.Channels.Client(n.Id.Value, n.Address)))];
     }
 
-    /// <summary>Whether a component or an assignment of the cluster names the content.</summary>
+    /// <summary>Whether a component or an assignment references the artifact.</summary>
     public static bool IsNeeded(ClusterSession session, string sha256)
     {
         var running = session.Store.Read().State.Running;
@@ -119,7 +121,7 @@ internal sealed record AgentParts
 
     private static bool Has(ComponentSpec spec, string sha256) => spec.Artifacts.Any(artifact => artifact.Sha256 == sha256);
 
-    /// <summary>Whether a version that is kept names the content: a rollback would need it.</summary>
+    /// <summary>Whether a retained version references the artifact, so that a rollback would need it.</summary>
     public static bool IsFormer(ClusterSession session, string sha256) =>
         session.Store.Read().State.Running.Versions.All.Any(item => Has(item.Spec, sha256));
 }

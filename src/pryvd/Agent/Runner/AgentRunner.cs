@@ -13,25 +13,25 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>Connects the core of a node's agent with the world: one loop feeds events to it and hands its effects on.</summary>
+/// <summary>The I/O shell around the agent core: a single loop feeds events to the core and dispatches its effects.</summary>
 internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task> operations, NodeMeter meter, TagPlugins plugins)
 {
     private const int InboxSize = 4_096;
 
-    /// <summary>Most events that the core takes in one step.</summary>
+    /// <summary>Maximum number of events per step of the core.</summary>
     private const int MostAtOnce = 256;
 
-    /// <summary>For the loop, which never works for long.</summary>
+    /// <summary>Timeout for a query to the loop, which is never busy for long.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan DriverPause = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MeasurePace = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PluginPace = TimeSpan.FromSeconds(60);
 
-    /// <summary>Time beyond the longest grace, for killing what did not stop and for the last report.</summary>
+    /// <summary>Extra time after the longest grace period, for killing remaining processes and sending the last report.</summary>
     private static readonly TimeSpan EndMargin = TimeSpan.FromSeconds(5);
 
-    /// <summary>How often the core sees a state that changed only elsewhere.</summary>
+    /// <summary>Interval at which the core receives states that do not change its assignments.</summary>
     private static readonly TimeSpan AppliedPace = TimeSpan.FromMilliseconds(200);
 
     private readonly Channel<AgentEvent> _inbox = Channel.CreateBounded<AgentEvent>(new BoundedChannelOptions(InboxSize) { SingleReader = true });
@@ -48,7 +48,7 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
 
     public AgentParts Parts => parts;
 
-    /// <summary>Runs until the session ends. Instances on the node go on.</summary>
+    /// <summary>Runs until the session ends. Instances keep running afterwards.</summary>
     public async Task RunAsync()
     {
         _ = parts.Session.Ended.ContinueWith(_ => _stop.Cancel(), TaskScheduler.Default);
@@ -65,10 +65,10 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
             FollowDriverAsync(),
             Repeat(new PeriodicTask("the measurement of this node", MeasurePace, _ => MeasureAsync())),
             Repeat(new PeriodicTask("the tag plugins", PluginPace, AskPluginsAsync)),
-            Keep("the files of instances", hands.ConfigureAsync),
-            Keep("deleting unpacked versions that nothing needs", hands.TidyVersionsAsync),
-            Keep("asking copies how far they are", () => new PositionReading(parts, AnswerAsync).RunAsync(_stop.Token)),
-            Keep("having artifacts before they are needed", () => parts.Mirror(_stop.Token)),
+            Keep("rendering the files of instances", hands.ConfigureAsync),
+            Keep("deleting unused versions", hands.TidyVersionsAsync),
+            Keep("reading the positions of copies", () => new PositionReading(parts, AnswerAsync).RunAsync(_stop.Token)),
+            Keep("prefetching artifacts", () => parts.Mirror(_stop.Token)),
             operations(_stop.Token),
             hands.Fault.Task).ConfigureAwait(false);
         var ended = _stop.IsCancellationRequested || parts.Session.Ended.IsCompleted;
@@ -79,7 +79,9 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
         }
     }
 
-    /// <summary>Asks the leader for leases that outlast a stop of the daemon. Returns when they are set, or when nobody answered.</summary>
+    /// <summary>
+    /// Asks the leader for leases that outlast a stop of the daemon. Returns when they are set, or after the timeout.
+    /// </summary>
     public async Task PrepareStopAsync(TimeSpan patience)
     {
         await _inbox.Writer.WriteAsync(new AgentEvent.StopPlanned()).ConfigureAwait(false);
@@ -90,8 +92,11 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
         }
     }
 
-    /// <summary>Stops everything as its file says, because the machine shuts down. Returns when nothing runs here and the cluster knows it, or when that takes too long.</summary>
-    /// <param name="takes">Called with the time that this may take.</param>
+    /// <summary>
+    /// Stops all instances for a machine shutdown, as their files specify. Returns when they have stopped and the cluster knows
+    /// it, or after a timeout.
+    /// </summary>
+    /// <param name="takes">Receives the time that the shutdown may take.</param>
     public async Task EndMachineAsync(Action<TimeSpan> takes)
     {
         await _inbox.Writer.WriteAsync(new AgentEvent.MachineEnds()).ConfigureAwait(false);
@@ -104,20 +109,22 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
         }
     }
 
-    /// <summary>Carries out what somebody decided on a home that has no data; the instance goes on with it at once.</summary>
+    /// <summary>
+    /// Applies an operator's decision about a home whose data is missing. The instance then continues immediately.
+    /// </summary>
     public async Task<DecideDataReply> DecideDataAsync(DecideDataRequest request, CancellationToken cancel)
     {
         var (instance, reply) = await DataDeciding.RunAsync(parts, request, cancel).ConfigureAwait(false);
 
-        // Where there is no room for it, the core looks by itself after a while.
+        // If the inbox is full, the core checks the folder again later anyway.
         _inbox.Writer.TryWrite(new AgentEvent.FolderChanged(instance));
         return reply;
     }
 
-    /// <summary>How the parts of a component's instances on this node are.</summary>
+    /// <summary>Returns the status of the parts of a component's instances on this node.</summary>
     public async Task<ReadPartsReply> ReadPartsAsync(string component, CancellationToken cancel) => PartStates.Of(parts, await FactsAsync(component, cancel).ConfigureAwait(false));
 
-    /// <exception cref="Grpc.Core.RpcException">It does not run here.</exception>
+    /// <exception cref="Grpc.Core.RpcException">The part is not on this node, or its instance is stopped.</exception>
     public async Task<RestartPartReply> RestartPartAsync(RestartPartRequest request, CancellationToken cancel)
     {
         _ = InstanceId.TryParseWithPart(request.Part, out var part);
@@ -125,7 +132,7 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
             ?? throw Errors.Conflict($"{request.Part} is not on node {parts.Self.Name} any more; try again.");
         if (facts is not { Order.Wanted: true })
         {
-            throw Errors.Conflict($"{part.Whole} is stopped, so nothing of it restarts; 'pryvd component start {part.Component}' starts it.");
+            throw Errors.Conflict($"{part.Whole} is stopped, so its parts cannot be restarted; 'pryvd component start {part.Component}' starts it.");
         }
 
         await AnswerAsync(new AgentEvent.RestartAsked(part)).ConfigureAwait(false);
@@ -144,7 +151,10 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
 
     private ValueTask AnswerAsync(AgentEvent answer) => _inbox.Writer.WriteAsync(answer, _stop.Token);
 
-    /// <summary>Has a thread of its own, because it waits for the disk. A small machine has two threads in the pool, and the leader's answers take the other.</summary>
+    /// <summary>
+    /// The loop has a dedicated thread because it blocks on the disk. A small machine has only two pool threads, and the leader's
+    /// replies need one of them.
+    /// </summary>
     private Task LoopAsync(EffectRunner hands) => Task.Factory.StartNew(() => Loop(hands), _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     private void Loop(EffectRunner hands)
@@ -179,7 +189,9 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
         return waiting;
     }
 
-    /// <summary>The first report that says that the daemon stops asks for leases that outlast it.</summary>
+    /// <summary>
+    /// Detects the reply to the first report that announces the daemon's stop. That report requests the extended leases.
+    /// </summary>
     private void NoteStop(IReadOnlyList<AgentEffect> effects, List<AgentEvent> happened)
     {
         if (_lastReport == 0)
@@ -206,7 +218,7 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
         }
     }
 
-    /// <summary>Gives the core each state that changes its orders at once, and otherwise the newest one now and then.</summary>
+    /// <summary>Passes a state to the core immediately if it changes the assignments, and otherwise periodically.</summary>
     private async Task FollowStateAsync()
     {
         var (session, self) = (parts.Session, parts.Self.Node);
@@ -244,7 +256,7 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
         await Task.Delay(Timeout.Infinite, _stop.Token).ConfigureAwait(false);
     }
 
-    /// <summary>Passes on each end of a run. When the driver is lost, all runs are listed again.</summary>
+    /// <summary>Forwards exits and changes of runs to the core. If the driver is lost, all runs are listed again.</summary>
     private async Task FollowDriverAsync()
     {
         while (true)
@@ -275,7 +287,7 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
             await AnswerAsync(new AgentEvent.Moved(self)).ConfigureAwait(false);
         }
 
-        // A thousand homes on a busy disk take long to read, which is not for the few threads of the pool.
+        // Scanning a thousand homes on a busy disk is slow, so it must not block the small thread pool.
         var homes = await Task.Factory.StartNew(parts.Folders.All, _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
         await AnswerAsync(new AgentEvent.Measured(meter.Measure(_tags.Items, _tags.Score) with { Homes = homes })).ConfigureAwait(false);
     }

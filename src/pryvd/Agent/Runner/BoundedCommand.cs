@@ -8,19 +8,19 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>How a command ended.</summary>
-/// <param name="ExitCode">Null when it was killed at its timeout.</param>
-/// <param name="Output">Standard output, cut at the bound.</param>
+/// <summary>The result of a command.</summary>
+/// <param name="ExitCode">Null if the command was killed at its timeout.</param>
+/// <param name="Output">Standard output, truncated at the limit.</param>
 internal sealed record CommandOutcome(int? ExitCode, string Output)
 {
-    /// <summary>What it printed last, which mostly says why it failed; empty when it has printed nothing.</summary>
+    /// <summary>The last non-empty line of output, which usually explains a failure. Empty if there was no output.</summary>
     public string LastLine =>
         new string([.. (Output.Split('\n', '\r').LastOrDefault(line => !string.IsNullOrWhiteSpace(line)) ?? "").Where(letter => !char.IsControl(letter))]).Trim();
 }
 
 /// <summary>
-/// A short command of a component or plugin. Its time and its output are bounded, and at its timeout everything that it started is killed. It runs
-/// where instances run, or as a child of this daemon when no driver can run it.
+/// A short command of a component or plugin, with limits on time and output. At the timeout, the command and all its child
+/// processes are killed. It runs through the driver, or as a child of this daemon if no driver can run it.
 /// </summary>
 internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDictionary<string, string> Environment, string Folder)
 {
@@ -31,36 +31,41 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
     /// <summary>Time for reading the pipes after the command has ended.</summary>
     private static readonly TimeSpan LastWords = TimeSpan.FromSeconds(1);
 
-    /// <summary>Runs the command; null when this daemon runs it itself.</summary>
+    /// <summary>Runs the command. If null, the daemon runs it itself.</summary>
     public IDriver? Driver { get; init; }
 
-    /// <summary>The run whose container it runs in; null for the machine itself.</summary>
+    /// <summary>The run in whose container the command executes, or null to execute on the host.</summary>
     public (InstanceId Instance, long Run)? Inside { get; init; }
 
     /// <summary>Null for the daemon's own user.</summary>
     public string? User { get; init; }
 
-    /// <summary>Of a joined program: gives back what it has for as long as it runs. The result takes the place of its end where that was a success.</summary>
+    /// <summary>
+    /// For a streamed command: releases the resources that it holds while running. If the command succeeded, this result replaces
+    /// its exit status.
+    /// </summary>
     public Func<Task<(int ExitCode, string LastWords)>>? Release { get; init; }
 
     public required TimeSpan Timeout { get; init; }
 
-    /// <summary>0 when nobody reads the output.</summary>
+    /// <summary>Maximum bytes of output to capture. 0 discards the output.</summary>
     public int MaxOutput { get; init; }
 
-    /// <summary>Whether the returned output has standard error, too.</summary>
+    /// <summary>Whether the returned output includes standard error.</summary>
     public bool KeepsErrors { get; init; }
 
-    /// <summary>The file for both outputs, cut at <see cref="MaxOutput"/>; without one, standard output is returned.</summary>
+    /// <summary>
+    /// File that receives both output streams, truncated at <see cref="MaxOutput"/>. If null, standard output is returned.
+    /// </summary>
     public string? OutputFile { get; init; }
 
-    /// <summary>For messages that quote the command or its output.</summary>
+    /// <summary>Redacts variable values in messages that quote the command or its output.</summary>
     public Wording Wording { get; init; } = Wording.Plain;
 
     private bool KeepsBoth => KeepsErrors || OutputFile is not null;
 
-    /// <exception cref="System.ComponentModel.Win32Exception">It cannot be started.</exception>
-    /// <exception cref="DriverException">It cannot be started, or was lost with its driver.</exception>
+    /// <exception cref="System.ComponentModel.Win32Exception">The command cannot be started.</exception>
+    /// <exception cref="DriverException">The command cannot be started, or was lost with its driver.</exception>
     public async Task<CommandOutcome> RunAsync(CancellationToken cancel) =>
         (Driver is null ? null : await RunAsync(Driver, cancel).ConfigureAwait(false)) ?? await RunHereAsync(cancel).ConfigureAwait(false);
 
@@ -153,7 +158,7 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
             }
             catch (Exception end) when (end is IOException or OperationCanceledException)
             {
-                // One side is gone, which the other one sees by the closed stream.
+                // One side is gone. The other side notices because its stream is closed.
             }
         }
     }
@@ -192,7 +197,9 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
         await LetGoAsync(reading).ConfigureAwait(false);
     }
 
-    /// <summary>Everything that the command wrote is in the pipes by now. A helper that it left behind may hold them open for ever.</summary>
+    /// <summary>
+    /// Waits only briefly: the command's output is already in the pipes, and a leftover child process may keep them open forever.
+    /// </summary>
     private static async Task LetGoAsync(Task reading)
     {
         await Task.WhenAny(reading, Task.Delay(LastWords)).ConfigureAwait(false);
@@ -201,7 +208,7 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
 
     private Stream Keep() => OutputFile is null ? new MemoryStream() : File.Create(OutputFile);
 
-    /// <summary>Reads to the end, so that the writer never waits for a full pipe, and keeps what fits.</summary>
+    /// <summary>Reads to the end so that the writer never blocks on a full pipe, and keeps the output up to the limit.</summary>
     private async Task DrainAsync(Stream from, Stream kept, SemaphoreSlim gate, CancellationToken cancel)
     {
         var buffer = new byte[8_192];

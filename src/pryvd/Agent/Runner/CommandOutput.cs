@@ -3,12 +3,12 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// The output of a command, read while it runs and cut at a bound. It is not read to the end of the pipe, because a helper that the command leaves
-/// behind may hold it open for ever.
+/// Captures a command's output while it runs, up to a limit. It does not wait for the end of the pipe, because a leftover child
+/// process may keep the pipe open forever.
 /// </summary>
 internal sealed class CommandOutput : IDisposable
 {
-    /// <summary>The pipe cannot have held more than this when the command ended.</summary>
+    /// <summary>The maximum that the pipe can still hold when the command exits.</summary>
     private const int PipeBytes = 1 << 20;
 
     private const int BufferBytes = 8_192;
@@ -25,7 +25,7 @@ internal sealed class CommandOutput : IDisposable
         (_kept, _most) = (kept, most);
         if (Sys.Pipe(_ends, Sys.CloseOnExec) != 0)
         {
-            throw new IOException($"A pipe for the output of a command could not be made: {Sys.LastError()}.");
+            throw new IOException($"A pipe for the output of a command could not be created: {Sys.LastError()}.");
         }
 
         _reading = Task.Factory.StartNew(Read, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
@@ -34,7 +34,7 @@ internal sealed class CommandOutput : IDisposable
     /// <summary>The path that the command writes to.</summary>
     public string Path => $"/proc/{Environment.ProcessId}/fd/{_ends[1]}";
 
-    /// <summary>Call this when the command has ended; returns when its output is kept.</summary>
+    /// <summary>Call this after the command has exited. Completes when the output has been captured.</summary>
     public Task FinishAsync()
     {
         _ended.Ring();

@@ -9,11 +9,13 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>Carries out what somebody decided on a home of this node that has no data, while its instance does not run.</summary>
+/// <summary>
+/// Applies an operator's decision about a home on this node whose data is missing. The instance must not be running.
+/// </summary>
 internal static class DataDeciding
 {
-    /// <returns>The instance that has data again, and what to answer.</returns>
-    /// <exception cref="RpcException">The home is not here, or it was refused or failed; the message says why.</exception>
+    /// <returns>The instance that has data again, and the reply.</returns>
+    /// <exception cref="RpcException">The home is not on this node, or the decision was rejected or failed.</exception>
     public static async Task<(InstanceId Instance, DecideDataReply Reply)> RunAsync(AgentParts parts, DecideDataRequest request, CancellationToken cancel)
     {
         var here = parts.Session.Store.Read().State.Running.Assignments.On(parts.Self.Node).ToDictionary(order => order.Instance);
@@ -37,13 +39,13 @@ internal static class DataDeciding
             if (request.DecisionCase == DecideDataRequest.DecisionOneofCase.Adopt)
             {
                 await AdoptAsync(parts, order, request, here.ContainsKey, cancel);
-                parts.Session.Parts.Logger.LogWarning("{Instance} has the data of {Folder} from now on: somebody asked for it", instance, request.Adopt);
+                parts.Session.Parts.Logger.LogWarning("{Instance} now uses the data of {Folder}, as an operator requested", instance, request.Adopt);
             }
             else
             {
                 await DataReports.RecordReplacementAsync(parts.Leader, parts.Session, order, "its data was given up", cancel);
                 reply.PutAside = parts.Folders.Forget(order) ?? "";
-                parts.Session.Parts.Logger.LogWarning("{Instance} begins with an empty home: somebody gave its data up", instance);
+                parts.Session.Parts.Logger.LogWarning("{Instance} starts with an empty home, because an operator abandoned its data", instance);
             }
 
             parts.Session.Parts.Trust.Release(instance);
@@ -71,7 +73,7 @@ internal static class DataDeciding
         var marker = request.AsOfMs > 0 ? former.MarkerAsOf(order, DateTimeOffset.FromUnixTimeMilliseconds(request.AsOfMs)) : parts.Folders.MarkerOf(order, folder);
         if (Directory.Exists(folder) && former.Check(order, marker).Problem is { Length: > 0 } problem)
         {
-            throw new IOException($"{folder} is left alone: {problem}.{(marker is null ? " If you know from when its data is, say so with --as-of." : "")}");
+            throw new IOException($"{folder} was not adopted: {problem}.{(marker is null ? " If you know the date of its data, pass it with --as-of." : "")}");
         }
 
         parts.Folders.RequireAdoptable(order, folder, isHome);
@@ -79,12 +81,12 @@ internal static class DataDeciding
         parts.Folders.Adopt(order, folder, isHome, marker);
     }
 
-    /// <summary>What runs on a folder that was taken away would go on writing into it.</summary>
+    /// <summary>A running instance would keep writing to the folder that was moved away.</summary>
     private static async Task RequireIdleAsync(AgentParts parts, InstanceId instance, CancellationToken cancel)
     {
         if ((await parts.Driver.ListAsync(cancel).ConfigureAwait(false)).Any(run => run.Instance.Whole == instance && run.End is null))
         {
-            throw new IOException($"{instance} runs. Stop it first: 'pryvd component stop {instance.Component}'.");
+            throw new IOException($"{instance} is running. Stop it first: 'pryvd component stop {instance.Component}'.");
         }
     }
 }

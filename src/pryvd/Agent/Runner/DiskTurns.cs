@@ -1,17 +1,20 @@
 namespace Pryvd.Agent.Runner;
 
-/// <summary>Work on folders: one after the other for the same instance, in the order of the requests. No instance waits for the folders of another one.</summary>
+/// <summary>
+/// Serializes folder operations per instance, in request order. Different instances do not wait for each other.
+/// </summary>
 internal sealed class DiskTurns : IDisposable
 {
-    /// <summary>Each takes a thread of its own, because a disk can hang.</summary>
+    /// <summary>Each operation gets a dedicated thread, because a disk can hang.</summary>
     private const int AtOnce = 16;
 
     private readonly SemaphoreSlim _places = new(AtOnce);
     private readonly Dictionary<string, Task> _last = new(StringComparer.Ordinal);
 
-    /// <param name="subject">Whose folders.</param>
-    /// <param name="work">Begins when all that was asked for before has ended.</param>
-    /// <returns>Runs it. Its place is taken already.</returns>
+    /// <summary>Reserves the next position in an instance's queue.</summary>
+    /// <param name="subject">Identifies the instance.</param>
+    /// <param name="work">Starts after all earlier work for the instance has finished.</param>
+    /// <returns>A function that waits for the reserved position and runs the work.</returns>
     public Func<Task> Enter(string subject, Func<Task> work)
     {
         var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

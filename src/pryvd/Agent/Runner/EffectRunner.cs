@@ -14,7 +14,7 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>Carries out effects, several at a time when they do not touch the same things. Each answer goes back as an event.</summary>
+/// <summary>Executes effects, concurrently if they are independent. Each result is sent back to the core as an event.</summary>
 internal sealed class EffectRunner : IAsyncDisposable
 {
     private const int DriverCallsAtOnce = 16;
@@ -42,13 +42,13 @@ internal sealed class EffectRunner : IAsyncDisposable
         _checks = new CheckRunner(turned => answer(turned), BootClock.NowMs, fails => answer(fails), parts.Counts);
     }
 
-    /// <summary>Fails when an effect fails in an unforeseen way.</summary>
+    /// <summary>Faults when an effect fails unexpectedly.</summary>
     public TaskCompletionSource Fault { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Keeps instances configured until it is cancelled.</summary>
+    /// <summary>Keeps the instances' configuration up to date until cancelled.</summary>
     public Task ConfigureAsync() => _configuring.RunAsync(_stop);
 
-    /// <summary>Deletes unpacked versions that nothing needs any more, until it is cancelled.</summary>
+    /// <summary>Periodically deletes unpacked versions that are no longer needed, until cancelled.</summary>
     public async Task TidyVersionsAsync()
     {
         while (true)
@@ -60,17 +60,20 @@ internal sealed class EffectRunner : IAsyncDisposable
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
-                _parts.Session.Parts.Logger.LogWarning("Unpacked versions that nothing needs could not be deleted: {Reason}", failure.Message);
+                _parts.Session.Parts.Logger.LogWarning("Unused unpacked versions could not be deleted: {Reason}", failure.Message);
             }
         }
     }
 
-    /// <summary>Starts all effects. Those that must be durable first are when this returns. A lease that was granted does not wait for that: its run was remembered before it began.</summary>
+    /// <summary>
+    /// Starts all effects. The agent's memory is durable when this returns. Lease renewals do not wait for that write, because
+    /// their runs were persisted before they started.
+    /// </summary>
     public void Carry(IReadOnlyList<AgentEffect> effects)
     {
         effects.OfType<AgentEffect.SetLease>().ToList().ForEach(Carry);
 
-        // Set first, so that a version that is being made now is not deleted as unneeded.
+        // Set first, so that a version being installed now is not deleted as unneeded.
         effects.OfType<AgentEffect.KeepVersions>().ToList().ForEach(_parts.Versions.Folders.Need);
         foreach (var effect in effects.Where(effect => effect is not AgentEffect.SetLease))
         {
@@ -78,7 +81,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
     }
 
-    /// <summary>Completes when everything that was started so far has ended.</summary>
+    /// <summary>Completes when all effects started so far have finished.</summary>
     public Task WhenDoneAsync()
     {
         lock (_gate)
@@ -139,7 +142,7 @@ internal sealed class EffectRunner : IAsyncDisposable
             case AgentEffect.ShortenLease lease: Begin(effect, () => CallAsync(() => _parts.Driver.ShortenLeaseAsync(lease.Instance, lease.Run, lease.LeaseEndBootMs, _stop))); break;
             case AgentEffect.Forget forget: Begin(effect, () => DriverAsync(() => _parts.Driver.ForgetAsync(forget.Instance, forget.Run, _stop))); break;
             case AgentEffect.Report report: Begin(effect, () => ReportAsync(report)); break;
-            default: throw new InvalidOperationException($"nobody carries out {effect.GetType().Name}");
+            default: throw new InvalidOperationException($"there is no handler for {effect.GetType().Name}");
         }
     }
 
@@ -170,12 +173,12 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
-            // The session ends. The next one looks at what really runs.
+            // The session is ending. The next session lists the actual runs.
         }
         catch (Exception failure) when (Faults.IsOfWork(failure) && !_stop.IsCancellationRequested)
         {
-            _parts.Session.Faults.Note($"what this node was about to do ({effect.GetType().Name})", failure);
-            await _answer(FailureOf(effect, $"a fault in pryvd: {failure.Message}")).ConfigureAwait(false);
+            _parts.Session.Faults.Note($"executing an action on this node ({effect.GetType().Name})", failure);
+            await _answer(FailureOf(effect, $"internal error in pryvd: {failure.Message}")).ConfigureAwait(false);
         }
         catch (Exception failure)
         {
@@ -183,7 +186,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
     }
 
-    /// <summary>What the agent hears when an effect failed in a way that nobody foresaw: it waits for an answer.</summary>
+    /// <summary>Returns the event for an effect that failed unexpectedly. The core waits for an answer to each effect.</summary>
     internal static AgentEvent FailureOf(AgentEffect effect, string reason) => effect switch
     {
         AgentEffect.MakeFolder folder => new AgentEvent.FolderFailed(folder.Assignment.Instance, folder.Assignment.Generation, reason, false),
@@ -270,13 +273,13 @@ internal sealed class EffectRunner : IAsyncDisposable
         var hasMoved = _parts.Session.Store.Read().State.Running.Assignments.Find(instance) is { HomeJob: > 0 };
         if (_parts.Folders.CleanUp(instance) is { } kept && !hasMoved)
         {
-            _parts.Session.Parts.Logger.LogWarning("{Instance} is no longer assigned to this node; its data stays in {Folder}. Delete it when nobody needs it.", instance, kept);
+            _parts.Session.Parts.Logger.LogWarning("{Instance} is no longer assigned to this node; its data stays in {Folder}. Delete it if it is not needed.", instance, kept);
         }
     }
 
     private async Task MakeVersionAsync(AgentEffect.MakeVersion version)
     {
-        // A container engine that hangs holds up its own versions only.
+        // Images have a separate limit, so that a hanging container engine does not block other versions.
         var turn = version.Spec.Image is null ? _versions : _images;
         await turn.WaitAsync(_stop).ConfigureAwait(false);
         try
@@ -324,7 +327,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
     }
 
-    /// <summary>Parts that share a folder do not make it at the same time.</summary>
+    /// <summary>Queued, so that parts that share a folder do not create it concurrently.</summary>
     private async Task<StartOrder> CompleteAsync(StartOrder order)
     {
         var completed = order;
@@ -336,7 +339,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         return completed;
     }
 
-    /// <summary>Commands of jobs are no instances.</summary>
+    /// <summary>Runs that belong to jobs are filtered out, because they are not instances.</summary>
     private async Task ListAsync()
     {
         var runs = await _parts.Driver.ListAsync(_stop).ConfigureAwait(false);
@@ -362,7 +365,10 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
     }
 
-    /// <summary>Leases do not wait for a turn: an instance ends with its lease, however many others start.</summary>
+    /// <summary>
+    /// Calls the driver without throttling. Lease renewals use this directly, because a lease must not expire while many other
+    /// instances are starting.
+    /// </summary>
     private async Task CallAsync(Func<Task> call)
     {
         try
@@ -384,7 +390,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
         catch (RpcException failure)
         {
-            _parts.Session.Parts.Logger.LogDebug("No leader took the agent's report: {Reason}", failure.Status.Detail);
+            _parts.Session.Parts.Logger.LogDebug("No leader accepted the agent's report: {Reason}", failure.Status.Detail);
             await _answer(new AgentEvent.ReportFailed(report.Message.Sequence)).ConfigureAwait(false);
         }
     }
@@ -409,7 +415,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         await _answer(new AgentEvent.Told(run.Instance, run.Run, paths.ToDictionary(path => path, path => tell.Configuration.Marks[path]), problem)).ConfigureAwait(false);
     }
 
-    /// <summary>Where checks and commands of the instance run.</summary>
+    /// <summary>Builds the target for the instance's checks and commands.</summary>
     private ProbeTarget TargetOf(DriverInstance run, Assignment assignment, Configuration configuration)
     {
         var environment = StartOrders.EnvironmentOf(assignment, _parts.Self, _parts.Session.Epoch, configuration);

@@ -10,17 +10,16 @@ using Pryvd.Store;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// People who have left an instance, but whose data its home may have: it came back from a copy that is older than that, or was away while they left. The marker of
-/// the home says how far that is settled, and goes with each copy.
+/// Deletes the data of users who were removed from an instance but may still be in its home, because the home was restored from
+/// an older copy or was offline at the time. The home's marker records how far the cleanup has got, and is part of every copy.
 /// </summary>
-/// <param name="store">What this node knows of the cluster.</param>
-/// <param name="paths">Of its data.</param>
-/// <param name="turns">Of the hooks that run for users.</param>
-/// <param name="hooks">Runs them.</param>
-/// <param name="logger">Hears of what people lose.</param>
+/// <param name="turns">Serializes the hooks for each user.</param>
+/// <param name="logger">Receives warnings about data that users lose.</param>
 internal sealed class FormerUsers(StateStore store, AgentPaths paths, UserTurns turns, HookRunner hooks, ILogger logger)
 {
-    /// <summary>A node deletes copies and former homes of users a little after the log says so.</summary>
+    /// <summary>
+    /// Nodes delete users' copies and previous homes shortly after the log says so. This is the margin for that delay.
+    /// </summary>
     private const long SettledAfterMs = 60_000;
 
     private const int MostNamed = 5;
@@ -29,19 +28,24 @@ internal sealed class FormerUsers(StateStore store, AgentPaths paths, UserTurns 
 
     public static FormerUsers Of(AgentParts parts) => new(parts.Session.Store, parts.Self.Paths, parts.Turns, parts.Hooks, parts.Session.Parts.Logger);
 
-    /// <summary>Up to where in the log this node knows who has left.</summary>
+    /// <summary>The log position up to which this node knows about removed users.</summary>
     public string Seen => FormerUserRow.Position(State.Cluster!.Epoch, store.Applied);
 
-    /// <summary>Those whose data may be in the home, each once.</summary>
+    /// <summary>Returns the removed users whose data may be in the home, without duplicates.</summary>
     /// <exception cref="IOException">The marker cannot be read.</exception>
     public IReadOnlyList<FormerUser> In(InstanceId instance) => PeopleOf(instance)?.Strangers ?? [];
 
-    /// <summary>Whether the program of this order is the one that can delete them, and has to before it serves.</summary>
+    /// <summary>
+    /// Whether the home has data of removed users that this assignment's program can delete, and must delete before it serves.
+    /// </summary>
     /// <exception cref="IOException">The marker cannot be read.</exception>
     public bool AreIn(Assignment order) => order.Spec.KeepsData && order.Role != InstanceRole.Follower && order.Spec.Hooks.ContainsKey(HookNames.Delete) && !TrySettle(order.Instance.Whole);
 
-    /// <summary>If nobody is in the home who has left, its marker says so from now on: whoever comes later is not taken for one of them.</summary>
-    /// <returns>Whether that is so.</returns>
+    /// <summary>
+    /// If the home has no data of removed users, records that in the marker, so that later users are not mistaken for removed
+    /// ones.
+    /// </summary>
+    /// <returns>Whether the home is clean.</returns>
     /// <exception cref="IOException">The marker cannot be read or written.</exception>
     public bool TrySettle(InstanceId instance)
     {
@@ -55,13 +59,11 @@ internal sealed class FormerUsers(StateStore store, AgentPaths paths, UserTurns 
         return true;
     }
 
-    /// <summary>Whether one of them has a name that somebody else has in the instance by now, who must not see that data.</summary>
+    /// <summary>Whether a removed user's name now belongs to another user of the instance, who must not see that data.</summary>
     private bool AreMistaken(InstanceId instance) => PeopleOf(instance) is { } people && people.Strangers.Any(people.IsGivenAnew);
 
-    /// <summary>Deletes them by the hook of the component.</summary>
-    /// <param name="order">Of the instance, which runs.</param>
-    /// <param name="cancel">Ends the hook.</param>
-    /// <returns>What went wrong; null when nothing of them is left.</returns>
+    /// <summary>Deletes the data of removed users with the component's delete hook. The instance must be running.</summary>
+    /// <returns>An error, or null if all of their data was deleted.</returns>
     public async Task<string?> DeleteAsync(Assignment order, CancellationToken cancel)
     {
         try
@@ -96,13 +98,13 @@ internal sealed class FormerUsers(StateStore store, AgentPaths paths, UserTurns 
         }
     }
 
-    /// <summary>What a node does now and then with an instance that serves. A node that was away while somebody was removed may hear of it only now.</summary>
-    /// <param name="held">The instance.</param>
-    /// <param name="hasNew">Whether people may have come.</param>
-    /// <param name="holdBack">Takes it out of service until they are deleted.</param>
-    /// <param name="cancel">Ends the hook.</param>
-    /// <returns>What went wrong; empty when all is settled, and null while that takes time.</returns>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>
+    /// The periodic check of a serving instance. A node that was offline when a user was removed may only learn of it now.
+    /// </summary>
+    /// <param name="hasNew">Whether users may have been added.</param>
+    /// <param name="holdBack">Takes the instance out of service until the data is deleted.</param>
+    /// <returns>An error; an empty string if nothing is left to do; or null while the cleanup is pending.</returns>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public async Task<string?> LookAsync(Assignment held, bool hasNew, Action<InstanceId> holdBack, CancellationToken cancel)
     {
         var seen = Seen;
@@ -114,25 +116,30 @@ internal sealed class FormerUsers(StateStore store, AgentPaths paths, UserTurns 
         var (canDelete, leads) = (held.Spec.Hooks.ContainsKey(HookNames.Delete), held.Role != InstanceRole.Follower);
         if (leads && canDelete && AreMistaken(held.Instance))
         {
-            // Whoever has the name now must neither read that data nor write to it.
+            // The name's current owner must neither read nor write that data.
             holdBack(held.Instance);
             return null;
         }
 
         Serve(held.Instance, seen, hasNew);
 
-        // Only a primary can delete. Should another copy become it, it looks for them once more.
-        return !leads ? "" : canDelete ? await DeleteAsync(held, cancel).ConfigureAwait(false) : Undeleted(held, here);
+        // Only a primary can delete. A follower checks again if it is promoted.
+        if (!leads)
+        {
+            return "";
+        }
+
+        return canDelete ? await DeleteAsync(held, cancel) : Undeleted(held, here);
     }
 
-    /// <summary>What people have to do where the component has no hook for it.</summary>
+    /// <summary>The message for the operator if the component has no delete hook.</summary>
     public static string Undeleted(Assignment held, IReadOnlyList<FormerUser> users) =>
-        $"{held.Instance} has data of {Named(users)}, who had left; {held.Instance.Component} has no hook delete, so delete that in it";
+        $"{held.Instance} has data of {Named(users)}, who had left; {held.Instance.Component} has no delete hook, so delete that data manually";
 
-    /// <summary>What people have to know of a copy that is about to become the home.</summary>
-    /// <param name="held">The instance.</param>
-    /// <param name="marker">Says how old the copy is; null where nothing does.</param>
-    /// <returns>Why it must not, or else whom it has only the data of somebody else; both empty for nothing.</returns>
+    /// <summary>Checks a copy that is about to become the home for data of removed users.</summary>
+    /// <param name="marker">Gives the age of the copy. Null if that is unknown.</param>
+    /// <returns>The reason why the copy must not be used, or else a notice about users whose names carry a previous owner's data.
+    /// Both are empty if there is nothing to report.</returns>
     public (string Problem, string Notice) Check(Assignment held, HomeMarker? marker)
     {
         var people = PeopleOf(held.Instance, (marker ?? HomeMarker.Of("", held, default)) with { IsReturned = true });
@@ -145,31 +152,34 @@ internal sealed class FormerUsers(StateStore store, AgentPaths paths, UserTurns 
 
         if (marker is null)
         {
-            return ($"nothing says how old it is, and {(mistaken.Count > 0 ? $"what it has of {Named(mistaken)} may be of somebody who had the name before" : $"the cluster does not remember all who have left {held.Instance}")}", "");
+            return ($"its age is unknown, and {(mistaken.Count > 0 ? $"its data of {Named(mistaken)} may belong to a previous owner of the name" : $"the cluster does not remember all users who have left {held.Instance}")}", "");
         }
 
         if (isForgotten && (marker.Given.Length == 0 || !canDelete || !canList))
         {
-            return ($"it is so old that the cluster does not remember who has left {held.Instance} since{(canDelete && canList ? "" : $", and without the hooks users and delete in the file of {held.Instance.Component} nobody can delete them before it serves")}", "");
+            return ($"it is so old that the cluster does not remember who has left {held.Instance} since{(canDelete && canList ? "" : $", and without the hooks users and delete in the file of {held.Instance.Component} their data cannot be deleted before it serves")}", "");
         }
 
-        return mistaken.Count == 0 ? ("", "")
-            : canDelete ? ("", $"it has nothing of {Named(mistaken)}: what is there under the name is of somebody who had it before, and is deleted")
-            : ($"what it has of {Named(mistaken)} is of somebody who had the name before, and {held.Instance.Component} has no hook delete that could delete it before it serves. Move them to another instance or remove them first", "");
+        if (mistaken.Count == 0)
+        {
+            return ("", "");
+        }
+
+        return canDelete
+            ? ("", $"it has no data of {Named(mistaken)}: the data under that name belongs to a previous owner of the name and will be deleted")
+            : ($"its data of {Named(mistaken)} belongs to a previous owner of the name, and {held.Instance.Component} has no delete hook to delete that data before it serves. Move these users to another instance or remove them first", "");
     }
 
-    /// <summary>The marker of a copy that is as old as somebody says.</summary>
-    /// <param name="held">The instance.</param>
-    /// <param name="moment">In the cluster's time.</param>
+    /// <summary>Creates the marker for a copy whose age an operator has specified.</summary>
+    /// <param name="moment">The time of the copy, in cluster time.</param>
     public HomeMarker MarkerAsOf(Assignment held, DateTimeOffset moment) => HomeMarker.Of(State.Cluster!.Id, held, moment) with
     {
         Left = store.Users.Former(held.Instance.First, "").LastOrDefault(user => user.TimeMs <= moment.ToUnixTimeMilliseconds())?.Left ?? "",
     };
 
-    /// <summary>What the component did not delete is gone from the home by now.</summary>
-    /// <param name="instance">It.</param>
-    /// <param name="seen">From before the component was asked.</param>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Records in the marker that the home no longer has data of removed users.</summary>
+    /// <param name="seen">The value of <see cref="Seen"/> from before the component was queried.</param>
+    /// <exception cref="IOException">The write failed.</exception>
     public void Settle(InstanceId instance, string seen)
     {
         if (PeopleOf(instance) is { } people)
@@ -178,11 +188,13 @@ internal sealed class FormerUsers(StateStore store, AgentPaths paths, UserTurns 
         }
     }
 
-    /// <summary>Notes how far a home that is in use has nobody who left: its component has deleted them, but for those of whom a job keeps a copy there. Called when <see cref="In"/> finds nobody.</summary>
-    /// <param name="instance">It.</param>
-    /// <param name="seen">From before that.</param>
-    /// <param name="hasNew">Whether people may have come.</param>
-    /// <returns>Whether that is all.</returns>
+    /// <summary>
+    /// Advances the marker of a serving home past the removed users whose data the component has deleted. It stops at a user of
+    /// whom a job keeps a copy there. Called when <see cref="In"/> finds no users.
+    /// </summary>
+    /// <param name="seen">The value of <see cref="Seen"/> from before that call.</param>
+    /// <param name="hasNew">Whether users may have been added.</param>
+    /// <returns>Whether the marker now covers all removed users.</returns>
     private bool Follow(InstanceId instance, string seen, bool hasNew)
     {
         if (PeopleOf(instance) is not { } people)
@@ -190,17 +202,19 @@ internal sealed class FormerUsers(StateStore store, AgentPaths paths, UserTurns 
             return true;
         }
 
-        // Data of those who leave later stays, as in any other home: a move keeps it for a while, and 'user remove' leaves it there.
+        // The data of users who leave later stays, as in any other home: a move retains it for a while, and 'user remove' leaves
+        // it in place.
         var settledMs = State.TimeMs - SettledAfterMs;
         var settled = people.Left.TakeWhile(user => user.TimeMs < settledMs && !IsKept(user)).ToList();
         Write(instance, people, people.Free(settled.LastOrDefault()?.Left ?? "", seen), hasNew);
         return settled.Count == people.Left.Count;
     }
 
-    /// <summary>Notes who writes to a home that serves, though not all who left can be deleted there now.</summary>
-    /// <param name="instance">It.</param>
-    /// <param name="seen">From before <see cref="AreMistaken"/> was asked.</param>
-    /// <param name="hasNew">Whether people may have come.</param>
+    /// <summary>
+    /// Records which users write to a serving home, although the data of removed users cannot all be deleted yet.
+    /// </summary>
+    /// <param name="seen">The value of <see cref="Seen"/> from before the call of <see cref="AreMistaken"/>.</param>
+    /// <param name="hasNew">Whether users may have been added.</param>
     private void Serve(InstanceId instance, string seen, bool hasNew)
     {
         if (PeopleOf(instance) is { } people)
@@ -220,18 +234,20 @@ internal sealed class FormerUsers(StateStore store, AgentPaths paths, UserTurns 
 
         if (people.IsGivenAnew(user))
         {
-            logger.LogWarning("The data that {Instance} has under the name {User} is of somebody who had the name before, and is deleted; what {User} has written there since is lost, unless a newer copy has it", order.Instance, user.Name, user.Name);
+            logger.LogWarning("The data that {Instance} has under the name {User} belongs to a previous owner of the name and is being deleted; anything that {User} has written there since is lost, unless a newer copy has it", order.Instance, user.Name, user.Name);
         }
 
         return (await hooks.RunAsync(order, HookNames.Delete, about, readsOutput: false, cancel).ConfigureAwait(false)).Problem;
     }
 
-    /// <summary>Where the cluster has forgotten who left, all have left whom it does not know there.</summary>
+    /// <summary>
+    /// If the cluster has forgotten who was removed, every listed user whom it does not know in this instance counts as removed.
+    /// </summary>
     private async Task<string?> ListAsync(Assignment order, HomePeople people, FormerUser unnamed, List<FormerUser> into, CancellationToken cancel)
     {
         if (!order.Spec.Hooks.ContainsKey(HookNames.Users))
         {
-            return $"its data is so old that the cluster does not remember who has left since. With the hook users in the file of {order.Instance.Component} it finds them; or bring a newer backup back";
+            return $"its data is so old that the cluster does not remember who has left since. Add the hook users to the file of {order.Instance.Component} so that they can be found, or restore a newer backup";
         }
 
         return await new ListedUsers(hooks).ReadAsync(
@@ -246,7 +262,7 @@ internal sealed class FormerUsers(StateStore store, AgentPaths paths, UserTurns 
 
     private HomePeople? PeopleOf(InstanceId instance) => HomeMarker.Read(paths.Home(instance)) is { } marker ? PeopleOf(instance, marker.On(DiskOf(instance))) : null;
 
-    /// <summary>With which the node of the instance came back; null for none.</summary>
+    /// <summary>Returns the old disk with which the instance's node restarted, or null.</summary>
     private OldDisk? DiskOf(InstanceId instance) => State.Running.Assignments.Find(instance) is { } held ? State.Nodes.Find(held.Node)?.OldDisk : null;
 
     private HomePeople PeopleOf(InstanceId instance, HomeMarker marker)
@@ -255,7 +271,10 @@ internal sealed class FormerUsers(StateStore store, AgentPaths paths, UserTurns 
         return new HomePeople(marker, users.Former(first, marker.Left), key => users.At(first.Component, key), key => State.UserReplicas.Find(first.Component, key, first.Ordinal) is not null);
     }
 
-    /// <summary>Who came is noted with the next one who comes or leaves, and at once where somebody had the name before.</summary>
+    /// <summary>
+    /// To save writes, the marker is updated only when users are added or removed, when its restored flag changes, or when a name
+    /// was reused.
+    /// </summary>
     private void Write(InstanceId instance, HomePeople people, HomeMarker next, bool hasNew = false)
     {
         if (hasNew || next.IsReturned != people.Marker.IsReturned || next.Left != people.Marker.Left || people.Left.Any(people.IsGivenAnew))
@@ -264,7 +283,10 @@ internal sealed class FormerUsers(StateStore store, AgentPaths paths, UserTurns 
         }
     }
 
-    /// <summary>As far as this node's state, or up to the first one of whom a job keeps a copy.</summary>
+    /// <summary>
+    /// Returns the log position up to which the home is clean: the current one, or the one before the first user of whom a job
+    /// keeps a copy.
+    /// </summary>
     private string Reached(HomePeople people, string seen) =>
         people.Left.FirstOrDefault(IsKept) is { } kept ? people.Left.TakeWhile(user => user != kept).LastOrDefault()?.Left ?? "" : seen;
 

@@ -9,31 +9,33 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>What came of a hook.</summary>
-/// <param name="Problem">For people; null when it succeeded.</param>
-/// <param name="Output">Standard output, when it was asked for.</param>
+/// <summary>The result of a hook.</summary>
+/// <param name="Problem">The error message, or null on success.</param>
+/// <param name="Output">Standard output, if it was requested.</param>
 internal sealed record HookOutcome(string? Problem, string Output);
 
-/// <summary>Runs hooks of instances that are on this node: as their user, in their folder, with their environment, or in their container.</summary>
-/// <param name="state">The state as it is now.</param>
-/// <param name="self">This node as it is now.</param>
-/// <param name="secrets">Opens variables that a hook names.</param>
-/// <param name="driver">Runs the hooks; null when this daemon runs them itself.</param>
+/// <summary>
+/// Runs the hooks of instances on this node, either in the instance's container or with its user, folder and environment.
+/// </summary>
+/// <param name="state">Returns the current cluster state.</param>
+/// <param name="self">Returns the current description of this node.</param>
+/// <param name="secrets">Decrypts the variables that a hook references.</param>
+/// <param name="driver">If null, the daemon runs the hooks itself.</param>
 internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self, OpenedSecrets secrets, IDriver? driver)
 {
-    /// <summary>For hooks that need no further variables.</summary>
     public static readonly IReadOnlyDictionary<string, string> NoMore = new Dictionary<string, string>();
 
     private const int MaxOutput = 1 << 16;
 
-    /// <summary>Characters of the last lines that a failed hook wrote.</summary>
+    /// <summary>Number of trailing characters of a failed hook's output that are included in the error.</summary>
     private const int LastWords = 200;
 
-    /// <param name="order">Of the instance. A changed copy may name another folder by its variables.</param>
-    /// <param name="hook">One that its component has.</param>
-    /// <param name="more">Further variables, or others in place of those that instances have.</param>
-    /// <param name="readsOutput">Whether the output is a result; else it is what a failure is explained with.</param>
-    /// <param name="cancel">Kills it.</param>
+    /// <summary>Runs a hook of an instance.</summary>
+    /// <param name="hook">The name of a hook that the component defines.</param>
+    /// <param name="more">Variables that add to or override the instance's environment, for example to select another
+    /// folder.</param>
+    /// <param name="readsOutput">True if the output is a result. Otherwise it is only used to explain a failure.</param>
+    /// <param name="cancel">Kills the hook.</param>
     public async Task<HookOutcome> RunAsync(
         Assignment order, string hook, IReadOnlyDictionary<string, string> more, bool readsOutput, CancellationToken cancel)
     {
@@ -47,7 +49,7 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
         }
     }
 
-    /// <summary>The same for one that is ready.</summary>
+    /// <summary>Runs a hook that was already prepared.</summary>
     public static async Task<HookOutcome> RunAsync(string hook, BoundedCommand ready, bool readsOutput, CancellationToken cancel)
     {
         try
@@ -62,9 +64,10 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
         }
     }
 
-    /// <summary>The hook as a command that is ready to run, for those that join its input or output with something.</summary>
-    /// <exception cref="IOException">A variable that it names has no value, its program is missing, or its container does not run.</exception>
-    /// <exception cref="DriverException">The container cannot be asked for.</exception>
+    /// <summary>Builds the hook's command without running it, for callers that stream its input or output.</summary>
+    /// <exception cref="IOException">A variable has no value, the executable is missing, or the container is not
+    /// running.</exception>
+    /// <exception cref="DriverException">The driver could not list the containers.</exception>
     public async Task<BoundedCommand> PrepareAsync(Assignment order, string hook, IReadOnlyDictionary<string, string> more, CancellationToken cancel)
     {
         order = PartOrders.OfHook(order, hook);
@@ -109,13 +112,13 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
 
     private async Task<long> RunOfAsync(InstanceId instance, CancellationToken cancel) =>
         (driver is null ? [] : await driver.ListAsync(cancel).ConfigureAwait(false)).LastOrDefault(run => run.Instance == instance && run.End is null)?.Run
-        ?? throw new IOException($"{instance} does not run, and its hooks run in its container");
+        ?? throw new IOException($"{instance} is not running, and its hooks run in its container");
 
     private static string Problem(string hook, BoundedCommand command, CommandOutcome outcome, bool readsOutput)
     {
         var ended = outcome.ExitCode is { } code
-            ? string.Create(CultureInfo.InvariantCulture, $"ended with exit code {code}")
-            : string.Create(CultureInfo.InvariantCulture, $"did not end within {command.Timeout.TotalSeconds:0.#} s and was killed");
+            ? string.Create(CultureInfo.InvariantCulture, $"exited with code {code}")
+            : string.Create(CultureInfo.InvariantCulture, $"did not finish within {command.Timeout.TotalSeconds:0.#} s and was killed");
         var last = readsOutput ? "" : command.Wording.Of(outcome.Output).Trim();
         return $"hook {hook} {ended}{(last.Length == 0 ? "" : $": {last[Math.Max(0, last.Length - LastWords)..].ReplaceLineEndings(" ")}")}";
     }

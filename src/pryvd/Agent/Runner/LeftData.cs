@@ -2,7 +2,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>What this node found of data that instances left here, for all who tell people of it.</summary>
+/// <summary>The orphaned data that this node has found, shared with the code that reports it to operators.</summary>
 internal sealed class LeftData
 {
     private volatile IReadOnlyList<NodeWarning> _all = [];

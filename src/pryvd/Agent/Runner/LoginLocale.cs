@@ -1,6 +1,6 @@
 namespace Pryvd.Agent.Runner;
 
-/// <summary>The language and formats that a login of this machine has.</summary>
+/// <summary>Reads the locale settings that a login on this machine gets.</summary>
 internal static class LoginLocale
 {
     private const string Language = "LANG";

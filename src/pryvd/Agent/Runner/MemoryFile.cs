@@ -8,7 +8,7 @@ using Pryvd.Store;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>The agent's memory as one value of local.db. It is on the disk when <see cref="Write"/> returns.</summary>
+/// <summary>Persists the agent's memory as one value in local.db. <see cref="Write"/> is durable when it returns.</summary>
 internal sealed partial class MemoryFile(LocalStore store)
 {
     private const string Key = "agent";
@@ -35,7 +35,7 @@ internal sealed partial class MemoryFile(LocalStore store)
         }
         catch (JsonException damage)
         {
-            throw new StoreException($"The agent's part of local.db cannot be read: {damage.Message} The last orders of this node are lost; stop pryvd and its components, and move local.db away.", damage);
+            throw new StoreException($"The agent's part of local.db cannot be read: {damage.Message} The last assignments of this node are lost; stop pryvd and its components, and move local.db away.", damage);
         }
     }
 

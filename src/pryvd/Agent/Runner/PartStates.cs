@@ -6,7 +6,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>How the parts of instances of this node are. The cluster records only how an instance is as a whole.</summary>
+/// <summary>
+/// Reports the status of individual parts on this node. The cluster records only the status of the entire instance.
+/// </summary>
 internal static class PartStates
 {
     private const int SecondMs = 1000;
@@ -19,7 +21,8 @@ internal static class PartStates
         var heads = all.Where(facts => facts.Current is { Pid: > 0 } && apart.GetValueOrDefault(facts.Instance) is null).Select(facts => facts.Current!.Pid).ToHashSet();
         var families = new ProcessFamilies(files).Read(heads);
 
-        // Two clocks are never read at once, and a time that is told twice is to be the same.
+        // Rounded to seconds, because the two clocks are not read at the same instant and repeated queries should return the same
+        // time.
         var bootedMs = (parts.Session.Parts.Clock.GetUtcNow().ToUnixTimeMilliseconds() - BootClock.NowMs()) / SecondMs * SecondMs;
         return new ReadPartsReply { Parts = { all.Select(facts => Of(facts, bootedMs, apart.GetValueOrDefault(facts.Instance) ?? (facts.Current is { } run && families.TryGetValue(run.Pid, out var usage) ? (Usage?)usage : null))) } };
     }

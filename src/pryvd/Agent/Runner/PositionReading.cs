@@ -7,23 +7,23 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Asks the copies on this node how far they are, by their position hooks: every second, and at once when the leader may need it to choose a new primary.
+/// Polls the replication position of this node's replicas with their position hooks: every second, and immediately when the
+/// leader may need it to choose a new primary.
 /// </summary>
 internal sealed class PositionReading(AgentParts parts, Func<AgentEvent, ValueTask> tell)
 {
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(1);
 
-    /// <summary>However much changes in the cluster.</summary>
+    /// <summary>Minimum time between polls, even if the cluster state changes constantly.</summary>
     private static readonly TimeSpan LeastPause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>A hook that takes longer has no answer.</summary>
+    /// <summary>A hook that takes longer counts as having no position.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     private static readonly Dictionary<string, string> Running = new(StringComparer.Ordinal) { [InstanceVariables.Running] = "1" };
 
     private static readonly Dictionary<string, string> AtRest = new(StringComparer.Ordinal) { [InstanceVariables.Running] = "" };
 
-    /// <summary>Runs until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancel)
     {
         var store = parts.Session.Store;
@@ -38,11 +38,15 @@ internal sealed class PositionReading(AgentParts parts, Func<AgentEvent, ValueTa
         }
     }
 
-    /// <summary>A primary that was stopped for a change of roles is asked at rest, too: that is what another copy must have.</summary>
+    /// <summary>
+    /// A primary that was stopped for a role change is polled too, because another replica must reach its position.
+    /// </summary>
     private static bool IsAsked(ClusterState state, Assignment copy) => copy.Role != InstanceRole.Alone && copy.Spec.Hooks.ContainsKey(HookNames.Position)
         && (copy.Wanted || (copy.Role == InstanceRole.Primary && state.Running.Components[copy.Instance.Component] is { Stopped: false, Deleting: false } && state.Running.StatusOf(copy)?.State == InstanceState.Stopped));
 
-    /// <summary>A change of what shall run may be the end of a primary. A node that has no copies waits for its first.</summary>
+    /// <summary>
+    /// Wakes early when assignments change, because a primary may have stopped. A node without replicas waits until it gets one.
+    /// </summary>
     private static async Task PauseAsync(ClusterState state, List<Assignment> copies, Task moved, TimeSpan pause, CancellationToken cancel)
     {
         await Task.Delay(LeastPause, cancel).ConfigureAwait(false);
@@ -72,7 +76,7 @@ internal sealed class PositionReading(AgentParts parts, Func<AgentEvent, ValueTa
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            // It has no answer, and cannot take over.
+            // The hook timed out. A replica without a position cannot be promoted.
         }
 
         await tell(new AgentEvent.PositionRead(PartOrders.OfHook(copy, HookNames.Position).Instance, new Position(copy.Generation, applied, value), isAwaited)).ConfigureAwait(false);

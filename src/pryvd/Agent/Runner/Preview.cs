@@ -7,10 +7,12 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>Shows what an instance of this node would be configured with if it started now, and changes nothing.</summary>
+/// <summary>
+/// Renders the configuration that an instance on this node would get if it started now, without changing anything.
+/// </summary>
 internal static class Preview
 {
-    /// <exception cref="RpcException">The instance is not here.</exception>
+    /// <exception cref="RpcException">The instance is not on this node.</exception>
     public static async Task<RenderInstanceReply> RunAsync(AgentParts parts, RenderInstanceRequest request, CancellationToken cancel)
     {
         var state = parts.Session.Store.Read().State;

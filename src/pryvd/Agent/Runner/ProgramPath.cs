@@ -2,10 +2,11 @@ using Pryvd.Agent.Core;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>Finds the file of a command: an absolute path, a file of the artifact, or a name on the search path.</summary>
+/// <summary>Resolves a command's executable: an absolute path, a file in the artifact, or a name on the search path.</summary>
 internal static class ProgramPath
 {
-    /// <exception cref="FileNotFoundException">There is no such program; the message says where it was looked for.</exception>
+    /// <exception cref="FileNotFoundException">The executable does not exist. The message lists the locations that were
+    /// searched.</exception>
     public static string Find(string program, string artifact, string searchPath, Wording? wording = null)
     {
         if (program.StartsWith('/'))

@@ -10,8 +10,9 @@ using Pryvd.Sessions;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// Whether this node was taken out of the cluster, which then may run its instances elsewhere (S7). A peer that refuses it is no proof, nor is silence: a
-/// node that is cut off goes on, and so does one that hears a leader. Proof is that a peer finds it in the newest state, which takes a majority to read.
+/// Detects that this node was removed from the cluster, which may then run its instances elsewhere (S7). A peer's rejection or a
+/// lack of response is not proof: a node that is cut off keeps running, and so does one that is in contact with a leader. The
+/// only proof is a peer that finds the removal in the latest state, which takes a majority to read.
 /// </summary>
 internal sealed class Removal
 {
@@ -19,7 +20,7 @@ internal sealed class Removal
     private static readonly TimeSpan TidyPace = TimeSpan.FromHours(1);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
-    /// <summary>Who follows a leader hears of it more often.</summary>
+    /// <summary>A follower hears from its leader more often than this.</summary>
     private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(2);
 
     private readonly TaskCompletionSource _proven = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -34,10 +35,10 @@ internal sealed class Removal
         }
     }
 
-    /// <summary>Ends when it is certain.</summary>
+    /// <summary>Completes when the removal is confirmed.</summary>
     public Task Proven => _proven.Task;
 
-    /// <summary>The epoch in which it was taken out. With it nothing starts here after a reboot either.</summary>
+    /// <summary>File that stores the epoch of the removal, so that nothing starts after a reboot either.</summary>
     private string Mark => _session.Parts.Folder.RemovedPath;
 
     public async Task RunAsync(CancellationToken stop)
@@ -56,7 +57,7 @@ internal sealed class Removal
         await TidyAsync(stop).ConfigureAwait(false);
     }
 
-    /// <summary>Looks once an hour which of its data lives elsewhere by now.</summary>
+    /// <summary>Checks hourly which of the local homes belong to instances that now run elsewhere.</summary>
     private async Task TidyAsync(CancellationToken stop)
     {
         var homes = new RemovedHomes(CopyCatalog.Of(_session), $"{Mark}-hours");
@@ -80,13 +81,13 @@ internal sealed class Removal
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            _session.Parts.Logger.LogWarning("What this node has of instances that live elsewhere could not be looked through: {Reason}", failure.Message);
+            _session.Parts.Logger.LogWarning("The local data of instances that now run elsewhere could not be checked: {Reason}", failure.Message);
         }
     }
 
     private bool HearsLeader => _session.Leads || _session.LeaderSilence < LeaderPatience;
 
-    /// <returns>The epoch of the cluster that has taken this node out; null where nobody can say so.</returns>
+    /// <returns>The epoch of the cluster that removed this node, or null if no peer confirms a removal.</returns>
     private async Task<long?> FindAsync(CancellationToken stop) => (await AskAllAsync(stop).ConfigureAwait(false)).FirstOrDefault(IsProof)?.Epoch;
 
     private bool IsProof(RemovalAnswer? answer) => answer is { Removed: true } && answer.Epoch >= _session.Epoch.Value;
@@ -105,7 +106,7 @@ internal sealed class Removal
         }
         catch (RpcException)
         {
-            // It is away, of an older version, or has no majority: that says nothing against this node.
+            // The peer is unreachable, runs an older version, or has no majority. None of these is evidence of a removal.
             return null;
         }
     }

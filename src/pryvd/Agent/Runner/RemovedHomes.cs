@@ -14,11 +14,12 @@ namespace Pryvd.Agent.Runner;
 /// <param name="countFile">Has the hours, and the instances for which they count.</param>
 internal sealed class RemovedHomes(CopyCatalog catalog, string countFile)
 {
-    /// <param name="elsewhere">Instances that run well on other nodes.</param>
-    /// <param name="keptHours">How long they are kept; 0 for ever.</param>
-    /// <param name="say">Told what was deleted.</param>
-    /// <returns>What is still here, for people; empty for nothing.</returns>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Deletes the homes whose retention has expired.</summary>
+    /// <param name="elsewhere">Instances that are healthy on other nodes.</param>
+    /// <param name="keptHours">The retention, or 0 to keep the data forever.</param>
+    /// <param name="say">Receives a message for each deletion.</param>
+    /// <returns>A status message about the remaining data, or an empty string.</returns>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public string Look(IReadOnlyCollection<string> elsewhere, int keptHours, Action<string> say)
     {
         var copies = catalog.Scan().Where(copy => CopyPolicy.IsSuperseded(copy, elsewhere)).ToList();
@@ -32,7 +33,7 @@ internal sealed class RemovedHomes(CopyCatalog catalog, string countFile)
 
         if (here.Exists(home => !counted.Contains(home.ToString())))
         {
-            // It may have begun there a moment ago with an old backup, so people may still need what is here.
+            // The instance may have just started elsewhere from an old backup, so the local data may still be needed.
             hours = 0;
             Write(hours, counted.Union(here.Select(home => home.ToString())));
         }
@@ -52,11 +53,11 @@ internal sealed class RemovedHomes(CopyCatalog catalog, string countFile)
         }
 
         return here.Count == 0 ? "" : $"This machine has data of {string.Join(", ", here)} in {catalog.Paths.Homes}, though {(here.Count == 1 ? "it lives" : "they live")} elsewhere by now. "
-            + (keptHours > 0 ? string.Create(CultureInfo.InvariantCulture, $"It is deleted when this machine has run for {keptHours - hours} more hours.") : "Delete it when nobody needs it.");
+            + (keptHours > 0 ? string.Create(CultureInfo.InvariantCulture, $"It is deleted when this machine has run for {keptHours - hours} more hours.") : "Delete it if it is not needed.");
     }
 
-    /// <summary>The machine has run for another hour.</summary>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Adds one hour of uptime.</summary>
+    /// <exception cref="IOException">The write failed.</exception>
     public void Count()
     {
         var (hours, counted) = Read();

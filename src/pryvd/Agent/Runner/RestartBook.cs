@@ -7,8 +7,8 @@ using Pryvd.Store;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// How often instances of this node ended unasked within the last day, as one value of local.db: a daemon that was restarted still knows it. The leader hears of it
-/// with each report; nothing of it is replicated.
+/// Counts the unexpected exits of this node's instances during the last day. Stored as one value in local.db, so that it survives
+/// daemon restarts. Sent to the leader with each report, and not replicated.
 /// </summary>
 internal sealed partial class RestartBook(LocalStore store, TimeProvider clock)
 {
@@ -23,8 +23,9 @@ internal sealed partial class RestartBook(LocalStore store, TimeProvider clock)
     private bool _isChanged;
     private bool _isSaving;
 
-    /// <param name="Hours">When it ended, by the hour since 1970.</param>
-    /// <param name="Runs">The last ones that were counted: a restarted daemon hears of their ends again.</param>
+    /// <summary>The exits of one instance.</summary>
+    /// <param name="Hours">Exit counts per hour since 1970.</param>
+    /// <param name="Runs">The latest runs that were counted, because a restarted daemon is notified of their exits again.</param>
     internal sealed record Entry(string Component, int Ordinal, IReadOnlyList<Hour> Hours, long LastMs, string Last, IReadOnlyList<long> Runs)
     {
         [JsonIgnore]
@@ -35,10 +36,10 @@ internal sealed partial class RestartBook(LocalStore store, TimeProvider clock)
 
     private long NowMs => clock.GetUtcNow().ToUnixTimeMilliseconds();
 
-    /// <summary>Counts the end of a run. It is on the disk soon after.</summary>
-    /// <param name="instance">It, or the part of it that ended.</param>
-    /// <param name="run">Its number, which no other run of this node has.</param>
-    /// <param name="how">It ended.</param>
+    /// <summary>Counts the exit of a run. It is written to disk shortly afterwards.</summary>
+    /// <param name="instance">The instance, or the part that exited.</param>
+    /// <param name="run">The run number, which is unique on this node.</param>
+    /// <param name="how">Describes the exit.</param>
     public void Count(InstanceId instance, long run, string how)
     {
         lock (_gate)
@@ -58,7 +59,7 @@ internal sealed partial class RestartBook(LocalStore store, TimeProvider clock)
         }
     }
 
-    /// <summary>What the leader is told.</summary>
+    /// <summary>Returns the counts for the report to the leader.</summary>
     public IEnumerable<RestartReport> Reports()
     {
         lock (_gate)
@@ -89,7 +90,7 @@ internal sealed partial class RestartBook(LocalStore store, TimeProvider clock)
         Forget();
     }
 
-    /// <summary>What is older than a day, and the oldest where there are too many.</summary>
+    /// <summary>Drops counts older than a day, and the oldest entries if there are too many.</summary>
     private void Forget()
     {
         var oldest = (NowMs / HourMs) - HoursKept;
@@ -102,7 +103,10 @@ internal sealed partial class RestartBook(LocalStore store, TimeProvider clock)
         gone.ForEach(entry => _all.Remove(entry.Instance));
     }
 
-    /// <summary>What is to be written; null when nothing is left to write. Whoever writes also writes what others count meanwhile.</summary>
+    /// <summary>
+    /// Returns the entries to write, or null if nothing has changed. The thread that is writing also writes what other threads
+    /// count in the meantime.
+    /// </summary>
     private List<Entry>? Changed()
     {
         lock (_gate)
@@ -121,7 +125,7 @@ internal sealed partial class RestartBook(LocalStore store, TimeProvider clock)
         }
         catch (JsonException damage)
         {
-            throw new StoreException($"How often instances were restarted cannot be read from local.db: {damage.Message} Stop pryvd and its components, and move local.db away.", damage);
+            throw new StoreException($"The restart counts of instances cannot be read from local.db: {damage.Message} Stop pryvd and its components, and move local.db away.", damage);
         }
     }
 

@@ -5,28 +5,30 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>Lets copies take their roles by the hooks of their component.</summary>
+/// <summary>Applies replica roles by running the component's hooks.</summary>
 internal static class RoleTaking
 {
-    /// <summary>No lease is longer. A run whose lease ends later was not shortened.</summary>
+    /// <summary>No regular lease is longer than this, so a later expiry means that the lease was not shortened.</summary>
     private const long LongestLeaseMs = 3_600_000;
 
     private static readonly Dictionary<string, string> AtRest = new(StringComparer.Ordinal) { [InstanceVariables.Running] = "" };
     private static readonly Dictionary<string, string> Running = new(StringComparer.Ordinal) { [InstanceVariables.Running] = "1" };
 
-    /// <summary>Before a start: the copy takes its data from its primary.</summary>
-    /// <returns>What went wrong; null for nothing.</returns>
+    /// <summary>Copies the replica's data from its primary before a start.</summary>
+    /// <returns>An error, or null.</returns>
     public static async Task<string?> FollowAsync(HookRunner hooks, Assignment order, CancellationToken cancel) =>
         (await hooks.RunAsync(order, HookNames.Follow, AtRest, readsOutput: false, cancel).ConfigureAwait(false)).Problem;
 
-    /// <summary>A run gets another primary, or becomes it. It is held on its lease before it takes writes (invariant 7).</summary>
-    /// <returns>What went wrong; null for nothing.</returns>
+    /// <summary>
+    /// Switches a run to a new primary, or promotes it. The lease is enforced before the run accepts writes (invariant 7).
+    /// </summary>
+    /// <returns>An error, or null.</returns>
     public static async Task<string?> ChangeAsync(HookRunner hooks, IDriver driver, AgentEffect.ChangeRole change, CancellationToken cancel)
     {
         var (run, order) = (change.Run, change.Assignment);
         if (order.IsLeased && !await IsHeldAsync(driver, run, change.LeaseEndBootMs, cancel).ConfigureAwait(false))
         {
-            return "the guard of this node could not put it on a lease while it runs, so it starts anew as the primary";
+            return "the guard of this node could not put it on a lease while it runs, so it restarts as the primary";
         }
 
         var hook = order.Role == InstanceRole.Primary ? HookNames.Promote : HookNames.Follow;

@@ -4,12 +4,12 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>How the standbys of this node are, for its reports to the leader.</summary>
+/// <summary>The status of this node's standbys, for its reports to the leader.</summary>
 internal sealed class StandbyBook
 {
     private readonly ConcurrentDictionary<InstanceId, StandbyCopy> _all = new();
 
-    /// <summary>How many rounds somebody waits for.</summary>
+    /// <summary>Number of outstanding requested rounds per instance.</summary>
     private readonly ConcurrentDictionary<InstanceId, int> _asked = new();
 
     private readonly ConcurrentDictionary<InstanceId, TaskCompletionSource<string>> _lastRounds = new();
@@ -22,12 +22,15 @@ internal sealed class StandbyBook
 
     public void Remove(InstanceId instance) => _all.TryRemove(instance, out _);
 
-    /// <summary>Asks for rounds without a pause, whether something has changed or not. After two of them nothing of the standby is older.</summary>
+    /// <summary>
+    /// Requests back-to-back rounds, whether or not anything has changed. After two rounds, no data in the standby is older than
+    /// the request.
+    /// </summary>
     public void Ask(InstanceId instance, int rounds) => _asked.AddOrUpdate(instance, rounds, (_, pending) => Math.Max(pending, rounds));
 
     public bool IsAsked(InstanceId instance) => _asked.GetValueOrDefault(instance) > 0;
 
-    /// <summary>One that was asked for when it began has come to its end.</summary>
+    /// <summary>Call when a round finishes that had been requested by the time it started.</summary>
     public void Answer(InstanceId instance) => _asked.AddOrUpdate(instance, 0, (_, rounds) => Math.Max(0, rounds - 1));
 
     /// <summary>Requests a round that starts after this call, because the machine of the instance is shutting down.</summary>

@@ -5,15 +5,21 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Runner;
 
-/// <summary>Finds out before a start whether somebody else listens on a port that the cluster chose. The instance would end at once, and do so again and again.</summary>
+/// <summary>
+/// Checks before a start whether another process listens on a port that the cluster assigned. The instance would otherwise crash
+/// in a loop.
+/// </summary>
 internal static class TakenPorts
 {
-    /// <summary>What carried a port of the run before, such as the proxy of a container engine, may end a moment later than that.</summary>
+    /// <summary>
+    /// A process that served a port of the previous run, such as a container engine's proxy, may exit slightly later than the
+    /// run.
+    /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(100);
 
-    /// <returns>Which port is taken, and by whom; null for none.</returns>
+    /// <returns>A message naming the port and its owner, or null if all ports are free.</returns>
     public static async Task<string?> OfAsync(StartOrder order, CancellationToken stop)
     {
         for (var began = Stopwatch.GetTimestamp(); ; await Task.Delay(Pace, stop).ConfigureAwait(false))
@@ -30,7 +36,9 @@ internal static class TakenPorts
         }
     }
 
-    /// <summary>As a service of systemd, the daemon may not look into processes that have more rights than it has, or another user.</summary>
+    /// <summary>
+    /// Under systemd the daemon cannot inspect processes of other users or with more privileges, so the owner may be unknown.
+    /// </summary>
     private static string HolderOf(int port) =>
         Listeners.Before(port, long.MaxValue) is { } pid ? $"{Path.GetFileName(ProcessTable.ProgramOf(pid)) ?? "another program"} (process {pid})" : "another program";
 }

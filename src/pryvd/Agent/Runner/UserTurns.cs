@@ -3,14 +3,14 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Runner;
 
 /// <summary>
-/// One hook at a time for a user in an instance. So what was cancelled has ended before it is taken back: a freeze that came after its thaw would last for
-/// ever.
+/// Allows one hook at a time per user and instance. A cancelled hook therefore finishes before it is rolled back; a freeze that
+/// ran after its thaw would last forever.
 /// </summary>
 internal sealed class UserTurns
 {
     private readonly Dictionary<(InstanceId Side, string User), Turn> _turns = [];
 
-    /// <returns>Ends the turn.</returns>
+    /// <returns>A handle that releases the lock when disposed.</returns>
     public async Task<IDisposable> EnterAsync(InstanceId side, string user, CancellationToken cancel)
     {
         Turn turn;
@@ -36,7 +36,7 @@ internal sealed class UserTurns
     {
         public SemaphoreSlim Taken { get; } = new(1);
 
-        /// <summary>By how many; it is forgotten with the last one.</summary>
+        /// <summary>Number of holders and waiters. The entry is removed when it reaches zero.</summary>
         public int Wanted { get; set; }
 
         public void Dispose()

@@ -3,19 +3,19 @@ using System.Text.Json;
 
 namespace Pryvd.Agent.Traffic;
 
-/// <summary>One request, as a proxy wrote it into its log.</summary>
-/// <param name="Host">Any text: what the client asked for.</param>
-/// <param name="Upstream">Address and port that answered, the last of several; empty when the proxy answered itself.</param>
-/// <param name="Status">Of HTTP.</param>
-/// <param name="Bytes">Sent to the client.</param>
-/// <param name="Seconds">How long it took.</param>
-/// <param name="Time">When it ended, in seconds since 1970; 0 when the line does not say.</param>
+/// <summary>One request from a proxy's access log.</summary>
+/// <param name="Host">The host that the client requested, which can be arbitrary text.</param>
+/// <param name="Upstream">Address and port of the last upstream tried. Empty if the proxy responded itself.</param>
+/// <param name="Status">The HTTP status.</param>
+/// <param name="Bytes">Bytes sent to the client.</param>
+/// <param name="Seconds">Duration of the request.</param>
+/// <param name="Time">When the request finished, in seconds since 1970, or 0 if unknown.</param>
 internal readonly record struct AccessLine(string Host, string Upstream, int Status, long Bytes, double Seconds, double Time)
 {
     private const double MostBytes = 1L << 50;
     private const double MostSeconds = 1_000_000;
 
-    /// <summary>Null for anything else than an object with a status.</summary>
+    /// <summary>Returns null unless the line is a JSON object with a status.</summary>
     public static AccessLine? Parse(ReadOnlySpan<byte> json)
     {
         var reader = new Utf8JsonReader(json);
@@ -25,7 +25,7 @@ internal readonly record struct AccessLine(string Host, string Upstream, int Sta
         }
         catch (Exception broken) when (broken is JsonException or InvalidOperationException)
         {
-            // The second is what text says that is not UTF-8.
+            // InvalidOperationException is thrown for text that is not UTF-8.
             return null;
         }
     }
@@ -35,21 +35,36 @@ internal readonly record struct AccessLine(string Host, string Upstream, int Sta
         var line = new AccessLine("", "", 0, 0, 0, 0);
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
-            line = reader.ValueTextEquals("host"u8) ? line with { Host = Text(ref reader) }
-                : reader.ValueTextEquals("upstream"u8) ? line with { Upstream = Text(ref reader).Split(' ')[^1] }
-                : reader.ValueTextEquals("status"u8) ? line with { Status = (int)Number(ref reader, 999) }
-                : reader.ValueTextEquals("bytes"u8) ? line with { Bytes = (long)Number(ref reader, MostBytes) }
-                : reader.ValueTextEquals("seconds"u8) ? line with { Seconds = Number(ref reader, MostSeconds) }
-                : reader.ValueTextEquals("time"u8) ? line with { Time = Number(ref reader, double.MaxValue) }
-                : Without(line, ref reader);
+            if (reader.ValueTextEquals("host"u8))
+            {
+                line = line with { Host = Text(ref reader) };
+            }
+            else if (reader.ValueTextEquals("upstream"u8))
+            {
+                line = line with { Upstream = Text(ref reader).Split(' ')[^1] };
+            }
+            else if (reader.ValueTextEquals("status"u8))
+            {
+                line = line with { Status = (int)Number(ref reader, 999) };
+            }
+            else if (reader.ValueTextEquals("bytes"u8))
+            {
+                line = line with { Bytes = (long)Number(ref reader, MostBytes) };
+            }
+            else if (reader.ValueTextEquals("seconds"u8))
+            {
+                line = line with { Seconds = Number(ref reader, MostSeconds) };
+            }
+            else if (reader.ValueTextEquals("time"u8))
+            {
+                line = line with { Time = Number(ref reader, double.MaxValue) };
+            }
+            else
+            {
+                reader.Skip();
+            }
         }
 
-        return line;
-    }
-
-    private static AccessLine Without(AccessLine line, ref Utf8JsonReader reader)
-    {
-        reader.Skip();
         return line;
     }
 
@@ -65,7 +80,7 @@ internal readonly record struct AccessLine(string Host, string Upstream, int Sta
         return "";
     }
 
-    /// <summary>Some proxies write numbers as texts.</summary>
+    /// <summary>Some proxies write numbers as strings.</summary>
     private static double Number(ref Utf8JsonReader reader, double most)
     {
         reader.Read();

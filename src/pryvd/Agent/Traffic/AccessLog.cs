@@ -4,37 +4,38 @@ using Pryvd.Hosting;
 namespace Pryvd.Agent.Traffic;
 
 /// <summary>
-/// Reads new lines of a log that a program of any user writes, from where it was, over rotation by renaming and by truncation. What was read of
-/// a large file is deleted, so that it needs no rotation.
+/// Tails a log file that a process of any user writes, resuming from a saved position and following rotation by rename or
+/// truncation. A large file is truncated after it was read, so it needs no rotation.
 /// </summary>
 internal sealed class AccessLog(string path, LogPlace place) : IDisposable
 {
-    /// <summary>Above this size it is emptied once it was read.</summary>
+    /// <summary>A file above this size is truncated once it was read completely.</summary>
     public const long LargeBytes = 64 << 20;
 
-    /// <summary>A longer line is skipped.</summary>
+    /// <summary>Longer lines are skipped.</summary>
     public const int LongestLine = 64 << 10;
 
-    /// <summary>At most so much is read at once; the rest comes the next time.</summary>
+    /// <summary>Limit for one call. The rest is read by the next call.</summary>
     public const int MostAtOnce = 16 << 20;
 
     private readonly byte[] _buffer = new byte[LongestLine];
     private SafeFileHandle? _file;
     private FileFacts? _opened;
 
-    /// <summary>The folder of the instance. What is above it belongs to the machine.</summary>
+    /// <summary>The instance's folder. Files outside it are never truncated.</summary>
     public string Folder { get; init; } = Path.GetDirectoryName(path)!;
 
-    /// <summary>The end of the last whole line that was read.</summary>
+    /// <summary>The end of the last complete line that was read.</summary>
     public LogPlace Place { get; private set; } = place;
 
-    /// <param name="take">Gets each line without its end.</param>
+    /// <summary>Reads the new lines.</summary>
+    /// <param name="take">Receives each line without its newline.</param>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public void Read(Action<ReadOnlyMemory<byte>> take)
     {
         if (_file is null && !Open(path) && (Place.Inode == 0 || !Open(path + ".1")))
         {
-            // Neither the file of before nor the one that logrotate makes of it: a new one.
+            // The previous file was found neither at its path nor under its logrotate name, so start on the new file.
             Place = default;
             if (!Open(path))
             {
@@ -46,7 +47,7 @@ internal sealed class AccessLog(string path, LogPlace place) : IDisposable
         var there = FileFacts.OfPath(path);
         if (isDone && !_opened!.IsOfSame(there))
         {
-            // Renamed, and read to its end: the next one begins the next time.
+            // The file was renamed and has been read to its end. The next call opens the new file.
             Dispose();
             Place = default;
         }
@@ -62,7 +63,7 @@ internal sealed class AccessLog(string path, LogPlace place) : IDisposable
         _file = null;
     }
 
-    /// <summary>Opens the file if it is the one of <see cref="Place"/>, or any when that is none.</summary>
+    /// <summary>Opens the file if its inode matches <see cref="Place"/>, or if there is no position yet.</summary>
     private bool Open(string name)
     {
         _file = PlainFile.Open(name, facts => Place.Inode == 0 || Place.Inode == facts.Inode, followsLink: true);
@@ -76,10 +77,10 @@ internal sealed class AccessLog(string path, LogPlace place) : IDisposable
         return true;
     }
 
-    /// <returns>Whether nothing is left but perhaps half a line.</returns>
+    /// <returns>True if the end of the file was reached, except possibly for an incomplete line.</returns>
     private bool ReadLines(SafeFileHandle file, Action<ReadOnlyMemory<byte>> take)
     {
-        // Somebody emptied it.
+        // Starts from the beginning if the file was truncated.
         Place = RandomAccess.GetLength(file) < Place.Offset ? Place with { Offset = 0 } : Place;
         for (var read = 0; read < MostAtOnce;)
         {
@@ -92,7 +93,8 @@ internal sealed class AccessLog(string path, LogPlace place) : IDisposable
 
             Cut(_buffer.AsMemory(0, whole), take);
 
-            // Without any end of line in it, it belongs to a line that is too long: its rest is no JSON either.
+            // A full buffer without a newline is part of an overlong line and is skipped. The rest of that line is then rejected
+            // as invalid JSON.
             Place = Place with { Offset = Place.Offset + (whole > 0 ? whole : length) };
             read += length;
         }
@@ -110,7 +112,7 @@ internal sealed class AccessLog(string path, LogPlace place) : IDisposable
         }
     }
 
-    /// <summary>Folders on the way can be links, too. The kernel says where the file really is.</summary>
+    /// <summary>Parent folders can be links too, so the real path is taken from the kernel.</summary>
     private bool IsInFolder()
     {
         using var folder = Libc.Open(Folder, Libc.OnlyLook | Libc.CloseOnExec);
@@ -119,7 +121,9 @@ internal sealed class AccessLog(string path, LogPlace place) : IDisposable
 
     private static string PlaceOf(SafeFileHandle file) => new FileInfo($"/proc/self/fd/{file.DangerousGetHandle()}").LinkTarget ?? "";
 
-    /// <summary>Its name leads to this very file, which has no other name: nothing else is emptied by way of a link.</summary>
+    /// <summary>
+    /// Only called for a regular file with a single name, so that a link cannot cause another file to be truncated.
+    /// </summary>
     private void Empty()
     {
         using var file = File.OpenHandle($"/proc/self/fd/{_file!.DangerousGetHandle()}", FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
@@ -128,7 +132,7 @@ internal sealed class AccessLog(string path, LogPlace place) : IDisposable
     }
 }
 
-/// <summary>How far a log was read.</summary>
-/// <param name="Inode">Which file; 0 for none yet.</param>
+/// <summary>The read position in a log.</summary>
+/// <param name="Inode">Identifies the file, or 0 if there is none yet.</param>
 /// <param name="Offset">In bytes.</param>
 internal readonly record struct LogPlace(ulong Inode, long Offset);

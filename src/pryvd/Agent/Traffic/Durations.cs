@@ -1,6 +1,6 @@
 namespace Pryvd.Agent.Traffic;
 
-/// <summary>Durations counted in steps that grow by a fifth, from a millisecond to a quarter of an hour.</summary>
+/// <summary>A latency histogram whose buckets grow by a fifth each, from a millisecond to a quarter of an hour.</summary>
 internal static class Durations
 {
     public const int Steps = 80;
@@ -10,7 +10,7 @@ internal static class Durations
     public static int StepOf(double seconds) =>
         seconds <= 0.001 ? 0 : Math.Min(Steps - 1, (int)Math.Ceiling(Math.Log2(seconds * 1_000) * StepsToDouble));
 
-    /// <summary>The time within which this share of them ended, in seconds; 0 when there are none.</summary>
+    /// <summary>Returns the latency quantile in seconds, or 0 if there are no samples.</summary>
     public static double Share(IEnumerable<int[]> counted, double share)
     {
         var all = new long[Steps];

@@ -12,12 +12,14 @@ using Pryvd.Model.Components;
 namespace Pryvd.Agent.Traffic;
 
 /// <summary>
-/// The certificates that the proxies of this node show to visitors, whoever makes and renews them. Now and then each proxy is asked for the host names of
-/// routes, so that people hear of a certificate that nobody renews.
+/// Monitors the certificates that this node's proxies serve, regardless of who issues them. Each proxy is probed periodically for
+/// the host names of routes, so that operators are alerted to a certificate that is not being renewed.
 /// </summary>
 internal sealed class ServedCertificates
 {
-    /// <summary>This part of its life is left: whoever renews by itself does so earlier.</summary>
+    /// <summary>
+    /// Warn only when less than a fifth of the certificate's lifetime remains. Automatic renewal happens before that.
+    /// </summary>
     private const int LastPart = 5;
     private static readonly TimeSpan Soon = TimeSpan.FromDays(21);
 
@@ -30,7 +32,7 @@ internal sealed class ServedCertificates
 
     private volatile IReadOnlyList<NodeWarning> _ending = [];
 
-    /// <summary>Those that end soon, or have ended.</summary>
+    /// <summary>Certificates that expire soon or have expired.</summary>
     public IReadOnlyList<NodeWarning> Ending => _ending;
 
     public PeriodicTask Periodic(AgentParts parts, Task ended) => new("the check of HTTPS certificates", Pace, _ => CheckProxiesAsync(parts, ended));
@@ -51,7 +53,10 @@ internal sealed class ServedCertificates
         _ending = [.. found.Distinct()];
     }
 
-    /// <summary>Asks a proxy, once for each certificate that it has. One that is for other names says nothing: the name may not lead here yet.</summary>
+    /// <summary>
+    /// Probes a proxy once per distinct certificate. A certificate that does not match the host name is ignored, because the name
+    /// may not point here yet.
+    /// </summary>
     internal static async Task<IReadOnlyList<NodeWarning>> LookAsync(string address, int port, IEnumerable<string> hosts, DateTimeOffset now, Task ended)
     {
         var (found, seen, judged) = (new List<NodeWarning>(), new List<X509Certificate2>(), new HashSet<X509Certificate2>());
@@ -73,7 +78,7 @@ internal sealed class ServedCertificates
         return found;
     }
 
-    /// <summary>Not where the certificate is malformed, or the name one that no certificate can have.</summary>
+    /// <summary>Returns false if the certificate is malformed or the name is not a valid host name.</summary>
     private static bool IsFor(X509Certificate2 certificate, string name)
     {
         try
@@ -89,7 +94,7 @@ internal sealed class ServedCertificates
     private static bool IsLate(X509Certificate2 certificate, DateTimeOffset now) =>
         certificate.NotAfter - now is var left && left < Soon && left < (certificate.NotAfter - certificate.NotBefore) / LastPart;
 
-    /// <summary>Null where nobody answers with one.</summary>
+    /// <summary>Returns null if the TLS handshake fails or yields no certificate.</summary>
     private static async Task<X509Certificate2?> ShownAsync(string address, int port, string name)
     {
         using var patience = new CancellationTokenSource(Patience);
@@ -99,7 +104,7 @@ internal sealed class ServedCertificates
             await client.ConnectAsync(address, port, patience.Token).ConfigureAwait(false);
             await using var secure = new SslStream(client.GetStream());
 
-            // Whether visitors trust it is not asked, only until when they may.
+            // The certificate is not validated, because only its expiry matters here.
             await secure.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = name, RemoteCertificateValidationCallback = (_, _, _, _) => true }, patience.Token).ConfigureAwait(false);
             return secure.RemoteCertificate is { } shown ? X509CertificateLoader.LoadCertificate(shown.GetRawCertData()) : null;
         }

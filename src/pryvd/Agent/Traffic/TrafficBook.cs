@@ -2,10 +2,10 @@ using Pryv.V1;
 
 namespace Pryvd.Agent.Traffic;
 
-/// <summary>What the proxies of this node passed on, by proxy, host and instance. Thread-safe.</summary>
+/// <summary>Request statistics of this node's proxies, by proxy, host and instance. Thread-safe.</summary>
 internal sealed class TrafficBook(TimeProvider clock)
 {
-    /// <summary>More are counted under no name.</summary>
+    /// <summary>Beyond this limit, requests are counted without host and instance.</summary>
     public const int MostSeries = 1_000;
 
     private readonly Lock _gate = new();
@@ -14,11 +14,10 @@ internal sealed class TrafficBook(TimeProvider clock)
 
     private TimeSpan Now => clock.GetElapsedTime(_begun);
 
-    /// <param name="key">Whose it is.</param>
-    /// <param name="line">The request.</param>
+    /// <summary>Counts one request.</summary>
     public void Add(Key key, AccessLine line)
     {
-        // What was read late counts, but not as traffic of now.
+        // A request that is read late is added to the totals, but not to the current rates.
         var isNow = line.Time == 0 || clock.GetUtcNow().ToUnixTimeMilliseconds() - (line.Time * 1_000) < TrafficSeries.Window.TotalMilliseconds;
         lock (_gate)
         {
@@ -31,7 +30,7 @@ internal sealed class TrafficBook(TimeProvider clock)
         }
     }
 
-    /// <summary>Forgets proxies that are not here any more.</summary>
+    /// <summary>Drops the series of proxies that are no longer on this node.</summary>
     public void Keep(IReadOnlySet<string> proxies)
     {
         lock (_gate)
@@ -51,7 +50,9 @@ internal sealed class TrafficBook(TimeProvider clock)
         }
     }
 
-    /// <summary>Within which time half, 95 % and 99 % of the last minute's requests of each host name were answered, in seconds.</summary>
+    /// <summary>
+    /// Returns the median, 95th and 99th percentile latency of each host name over the last minute, in seconds.
+    /// </summary>
     public IReadOnlyList<(string Host, double Median, double Late, double Slow)> Times()
     {
         lock (_gate)
@@ -65,9 +66,10 @@ internal sealed class TrafficBook(TimeProvider clock)
         }
     }
 
+    /// <summary>Identifies a series.</summary>
     /// <param name="Proxy">The instance that wrote the log.</param>
-    /// <param name="Host">A route; empty for anything else.</param>
-    /// <param name="Instance">That answered; empty for none.</param>
+    /// <param name="Host">The route's host name, or empty if no route matches.</param>
+    /// <param name="Instance">The instance that responded, or empty.</param>
     internal readonly record struct Key(string Proxy, string Host, string Instance) : IComparable<Key>
     {
         public int CompareTo(Key other) => string.CompareOrdinal($"{Host}\n{Instance}\n{Proxy}", $"{other.Host}\n{other.Instance}\n{other.Proxy}");

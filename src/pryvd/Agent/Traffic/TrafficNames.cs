@@ -5,15 +5,18 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Agent.Traffic;
 
-/// <summary>What the cluster calls the hosts and addresses in a proxy's log. Others have no name, so that no client can make figures up.</summary>
+/// <summary>
+/// Maps the hosts and addresses in a proxy's log to routes and instances. Unknown ones get no name, so that clients cannot create
+/// arbitrary metric series.
+/// </summary>
 internal sealed class TrafficNames
 {
-    /// <summary>Names of routes, by how they are served.</summary>
+    /// <summary>Route names, keyed by the host name under which they are served.</summary>
     private readonly Dictionary<string, string> _hosts;
     private readonly Dictionary<string, string> _instances = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <param name="state">Knows routes and instances.</param>
-    /// <param name="addresses">Of nodes that others reach by a host name: proxies log either.</param>
+    /// <param name="addresses">Resolved addresses of nodes that are advertised by host name, because proxies may log either
+    /// form.</param>
     public TrafficNames(ClusterState state, IReadOnlyDictionary<string, IPAddress> addresses)
     {
         _hosts = RouteTable.Of(state).DistinctBy(route => HostPattern.Served(route.Host)).ToDictionary(route => HostPattern.Served(route.Host), route => route.Host, StringComparer.OrdinalIgnoreCase);
@@ -30,9 +33,9 @@ internal sealed class TrafficNames
         }
     }
 
-    /// <summary>The route; empty for any other host.</summary>
+    /// <summary>Returns the route for a requested host, or an empty string.</summary>
     public string Host(string asked) => HostPattern.Above(asked).Prepend(asked).Select(name => _hosts.GetValueOrDefault(name)).FirstOrDefault(host => host is not null) ?? "";
 
-    /// <summary>The instance; empty for none.</summary>
+    /// <summary>Returns the instance at an upstream address, or an empty string.</summary>
     public string Instance(string upstream) => _instances.GetValueOrDefault(upstream, "");
 }

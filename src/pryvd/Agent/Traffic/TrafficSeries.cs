@@ -2,8 +2,8 @@ using Pryv.V1;
 
 namespace Pryvd.Agent.Traffic;
 
-/// <summary>Requests of one kind: all since the daemon started, and those of the last minute, in slices of ten seconds.</summary>
-/// <param name="begun">When it was seen first. Times are those of one clock that only goes forward.</param>
+/// <summary>The counters of one series: totals since the daemon started, and the last minute in ten-second slices.</summary>
+/// <param name="begun">When the series was first seen. All times are from the same monotonic clock.</param>
 internal sealed class TrafficSeries(TimeSpan begun)
 {
     public static readonly TimeSpan Window = TimeSpan.FromMinutes(1);
@@ -15,8 +15,8 @@ internal sealed class TrafficSeries(TimeSpan begun)
     private readonly Part[] _parts = [.. Enumerable.Range(0, Slices).Select(_ => new Part())];
     private readonly Part _all = new();
 
-    /// <param name="line">The request.</param>
-    /// <param name="now">Null for one of long ago.</param>
+    /// <summary>Counts one request.</summary>
+    /// <param name="now">Null for an old request, which is only added to the totals.</param>
     public void Add(AccessLine line, TimeSpan? now)
     {
         _all.Add(line);
@@ -33,7 +33,7 @@ internal sealed class TrafficSeries(TimeSpan begun)
         }
     }
 
-    /// <summary>How long the requests of the last minute took, counted by <see cref="Durations"/>.</summary>
+    /// <summary>Returns the latency histograms of the last minute (see <see cref="Durations"/>).</summary>
     public IEnumerable<int[]> Times(TimeSpan now) => _parts.Where(part => part.Number > (long)(now / Slice) - Slices).Select(part => part.Times);
 
     public HostTraffic Read(TrafficBook.Key key, TimeSpan now)

@@ -10,14 +10,14 @@ using Pryvd.Store;
 
 namespace Pryvd.Agent.Traffic;
 
-/// <summary>Reads the logs of the proxies of this node while a session runs. How far it is outlasts the daemon.</summary>
+/// <summary>Reads the access logs of this node's proxies during a session. The read positions survive daemon restarts.</summary>
 internal sealed partial class TrafficWatch(AgentParts parts, LocalStore local, TrafficBook book)
 {
     private const string Key = "traffic";
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan AddressPace = TimeSpan.FromSeconds(10);
 
-    /// <summary>Rounds between two notes of how far it is; after a crash so much is read again.</summary>
+    /// <summary>Polls between checkpoints of the read positions. A crash re-reads at most this many.</summary>
     private const int RoundsToNote = 60;
 
     private readonly Dictionary<string, AccessLog> _logs = new(StringComparer.Ordinal);
@@ -28,7 +28,7 @@ internal sealed partial class TrafficWatch(AgentParts parts, LocalStore local, T
     private volatile IReadOnlyDictionary<string, IPAddress> _addresses = new Dictionary<string, IPAddress>();
     private string _noted = "";
 
-    /// <param name="ended">Until then.</param>
+    /// <summary>Polls until the given task completes.</summary>
     public async Task RunAsync(Task ended)
     {
         var kept = Kept();
@@ -48,10 +48,12 @@ internal sealed partial class TrafficWatch(AgentParts parts, LocalStore local, T
         _logs.Values.ToList().ForEach(log => log.Dispose());
     }
 
-    /// <summary>A node without a proxy has nothing to do before it may get one.</summary>
+    /// <summary>A node without a proxy waits until the assignments change.</summary>
     private Task PauseAsync(Task ended, Task moved, TimeSpan pace) => Task.WhenAny(ended, _proxies.Count > 0 ? Task.Delay(pace) : moved);
 
-    /// <summary>Addresses of nodes that have a host name, looked up beside the reading: a name server that hangs holds up nothing.</summary>
+    /// <summary>
+    /// Resolves the host names of nodes in the background, so that a hanging DNS server does not block the log reading.
+    /// </summary>
     private async Task LookUpAsync(Task ended)
     {
         while (!ended.IsCompleted)
@@ -129,18 +131,18 @@ internal sealed partial class TrafficWatch(AgentParts parts, LocalStore local, T
     {
         try
         {
-            return local.Get(Key) is { } bytes ? JsonSerializer.Deserialize(bytes, TrafficFormat.Default.DictionaryStringLogPlace) ?? [] : [];
+            return local.Get(Key) is { } bytes ? JsonSerializer.Deserialize(bytes, TrafficFormat.Default.Positions) ?? [] : [];
         }
         catch (JsonException)
         {
-            // Only figures depend on it.
+            // Damaged checkpoints are ignored, because only metrics depend on them.
             return [];
         }
     }
 
     private void Note()
     {
-        var now = JsonSerializer.Serialize(_logs.ToDictionary(log => log.Key, log => log.Value.Place), TrafficFormat.Default.DictionaryStringLogPlace);
+        var now = JsonSerializer.Serialize(_logs.ToDictionary(log => log.Key, log => log.Value.Place), TrafficFormat.Default.Positions);
         if (now != _noted && (_logs.Count > 0 || _noted.Length > 0))
         {
             local.Put(Key, System.Text.Encoding.UTF8.GetBytes(now));
@@ -148,6 +150,6 @@ internal sealed partial class TrafficWatch(AgentParts parts, LocalStore local, T
         }
     }
 
-    [JsonSerializable(typeof(Dictionary<string, LogPlace>))]
+    [JsonSerializable(typeof(Dictionary<string, LogPlace>), TypeInfoPropertyName = "Positions")]
     private sealed partial class TrafficFormat : JsonSerializerContext;
 }

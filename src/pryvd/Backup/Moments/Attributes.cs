@@ -4,16 +4,16 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Backup.Moments;
 
-/// <summary>Owner, mode, times and further attributes, such as access lists, of an open file or folder.</summary>
+/// <summary>Copies the owner, mode, timestamps and extended attributes, such as ACLs, between open files or folders.</summary>
 internal static class Attributes
 {
     private const int MostBytes = 64 << 10;
     private const uint PermissionBits = 0xfff;
 
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <exception cref="IOException">An attribute could not be set.</exception>
     public static void Copy(SafeFileHandle from, SafeFileHandle to, DiskEntry seen)
     {
-        // A change of the owner takes some bits of the mode and some attributes away.
+        // Change the owner first, because that clears some mode bits and extended attributes.
         Require(DiskCalls.ChangeOwner(to, seen.User, seen.Group));
         Require(DiskCalls.ChangeMode(to, seen.Mode & PermissionBits));
         CopyFurther(from, to);

@@ -4,7 +4,10 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Pryvd.Backup.Moments;
 
-/// <summary>The content of a copied file, by the hashes of its blocks. So a large file that has changed a little is read once and hardly written.</summary>
+/// <summary>
+/// Tracks the content of a copied file by block hashes. A large file with few changes is read once, and only the changed blocks
+/// are written.
+/// </summary>
 internal sealed class CopiedContent
 {
     private const int BlockBytes = 64 << 10;
@@ -14,20 +17,20 @@ internal sealed class CopiedContent
 
     private static readonly byte[] Zeros = new byte[BlockBytes];
 
-    // A block that the copy may have only in part.
+    // Marks a block that may be only partly present in the copy.
     private const ulong Unknown = 1;
 
-    /// <summary>0 for a block that is a hole in the copy.</summary>
+    /// <summary>The hash of each block, or 0 for a hole in the copy.</summary>
     private ulong[] _blocks = [];
 
-    /// <summary>Bytes of the disk; 0 while it shares the data of the source.</summary>
+    /// <summary>Disk space used by the copy, or 0 while it shares the source's data.</summary>
     private long _taken;
 
-    /// <param name="from">Nobody may cut it off meanwhile, or the next time repairs that.</param>
-    /// <param name="to">The same copy each time.</param>
-    /// <param name="seen">How the file is.</param>
-    /// <param name="reserve">Called before so many more bytes of the disk are taken.</param>
-    /// <param name="cancel">Gives up; the next time goes on.</param>
+    /// <param name="from">The source. If it is truncated during the call, the next update repairs the copy.</param>
+    /// <param name="to">The copy, which must be the same file on every call.</param>
+    /// <param name="seen">The source's current metadata.</param>
+    /// <param name="reserve">Called with the number of bytes before more disk space is used.</param>
+    /// <param name="cancel">Aborts the update; the next call continues it.</param>
     public void Update(SafeFileHandle from, SafeFileHandle to, DiskEntry seen, Action<long> reserve, CancellationToken cancel)
     {
         if (_taken == 0 && TryClone(from, to))
@@ -57,7 +60,7 @@ internal sealed class CopiedContent
         }
     }
 
-    /// <summary>Where the disk can, the copy shares the data of the file. That takes neither time nor room.</summary>
+    /// <summary>Creates a reflink if the file system supports it, which takes neither time nor space.</summary>
     private static bool TryClone(SafeFileHandle from, SafeFileHandle to)
     {
         RandomAccess.SetLength(to, 0);
@@ -95,7 +98,8 @@ internal sealed class CopiedContent
             {
                 RandomAccess.Write(to, block, at);
 
-                // The file was cut off just then. It may have its former length again at the next look, with zeros where the copy still has what was there.
+                // A short read means that the file was just truncated. By the next update it may have its old length again, with
+                // zeros where the copy still has the old data.
                 _blocks[number] = block.Length < size ? Unknown : hash;
             }
         }

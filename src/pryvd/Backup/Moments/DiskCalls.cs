@@ -4,8 +4,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Pryvd.Backup.Moments;
 
 /// <summary>
-/// Calls of the C library for files by their name in an open folder. So nobody can lead them elsewhere by a link, and names need not be UTF-8. Names end with a zero. Each call returns -1
-/// on failure.
+/// Wraps the libc calls that address files relative to an open directory. Symbolic links therefore cannot redirect them, and
+/// names need not be UTF-8. Names are null-terminated. Each call returns -1 on failure.
 /// </summary>
 internal static class DiskCalls
 {
@@ -51,7 +51,7 @@ internal static class DiskCalls
     [DllImport(Library, EntryPoint = "fchmod", SetLastError = true)]
     public static extern int ChangeMode(SafeFileHandle file, uint mode);
 
-    /// <param name="times">Seconds and nanoseconds of the last use, and of the last write.</param>
+    /// <param name="times">Seconds and nanoseconds of the access time, then of the modification time.</param>
     [DllImport(Library, EntryPoint = "futimens", SetLastError = true)]
     public static extern int SetTimes(SafeFileHandle file, long[] times);
 
@@ -67,7 +67,7 @@ internal static class DiskCalls
     [DllImport(Library, EntryPoint = "fdopendir", SetLastError = true)]
     public static extern nint BeginList(int folder);
 
-    /// <summary>The next entry (struct dirent), or zero.</summary>
+    /// <summary>Returns a pointer to the next struct dirent, or zero at the end.</summary>
     [DllImport(Library, EntryPoint = "readdir", SetLastError = true)]
     public static extern nint NextEntry(nint list);
 

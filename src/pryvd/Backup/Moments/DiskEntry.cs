@@ -2,10 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace Pryvd.Backup.Moments;
 
-/// <summary>What the kernel says of a file, a folder or anything else with a name.</summary>
-/// <param name="Changed">When it was changed last in any way, in nanoseconds. No program can set this time.</param>
-/// <param name="Written">When its content was, as far as it says.</param>
-/// <param name="Bytes">That it takes of the disk.</param>
+/// <summary>The statx result for a file, folder or other directory entry.</summary>
+/// <param name="Changed">The ctime in nanoseconds, which no program can set.</param>
+/// <param name="Written">The mtime in nanoseconds, which programs can set freely.</param>
+/// <param name="Bytes">The allocated disk space.</param>
 internal sealed record DiskEntry(ulong Inode, uint Device, uint Mode, uint User, uint Group, uint Links, long Length, long Bytes, long Changed, long Written)
 {
     public const int RecordBytes = 256;
@@ -23,7 +23,7 @@ internal sealed record DiskEntry(ulong Inode, uint Device, uint Mode, uint User,
 
     public bool IsOfSame(DiskEntry other) => (Inode, Device, Mode & KindBits) == (other.Inode, other.Device, other.Mode & KindBits);
 
-    /// <summary>For <see cref="DiskCalls.SetTimes"/>.</summary>
+    /// <summary>The mtime in the format of <see cref="DiskCalls.SetTimes"/>, used as both access and modification time.</summary>
     public long[] Times => [Written / NanosPerSecond, Written % NanosPerSecond, Written / NanosPerSecond, Written % NanosPerSecond];
 
     /// <summary>Reads struct statx (linux/stat.h), which is the same on every architecture.</summary>

@@ -5,21 +5,23 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Backup.Moments;
 
-/// <summary>An open folder. Names are texts with a character for each byte, because they need not be UTF-8.</summary>
+/// <summary>
+/// An open directory. File names need not be UTF-8, so they are represented as strings with one character per byte.
+/// </summary>
 internal sealed class DiskFolder : IDisposable
 {
-    // In struct dirent.
+    // Field offsets in struct dirent.
     private const int LengthAt = 16;
     private const int NameAt = 19;
 
     private const int MostTarget = 4_096;
 
-    /// <summary>errno of a link that is not to be followed.</summary>
+    /// <summary>ELOOP, which is returned for a symbolic link that must not be followed.</summary>
     private const int TooManyLinks = 40;
     private const int RemoveFolder = 0x200;
     private const int WriteNew = 0x2 | 0x40 | 0x80;
 
-    // Of a named pipe that somebody has put there, opening would wait for a writer.
+    // O_NONBLOCK. Without it, opening a named pipe would wait for a writer.
     private const int DoNotWait = 0x800;
     private const uint OwnerOnly = 0b110_000_000;
     private const uint OwnerEnters = 0b111_000_000;
@@ -31,30 +33,30 @@ internal sealed class DiskFolder : IDisposable
 
     public SafeFileHandle Handle => _handle;
 
-    /// <exception cref="IOException">It cannot be opened.</exception>
+    /// <exception cref="IOException">The directory cannot be opened.</exception>
     public static DiskFolder Open(string path) =>
         Libc.Open(path, Libc.CloseOnExec) is { IsInvalid: false } handle ? new DiskFolder(handle) : throw new IOException($"{path} could not be opened: {Libc.LastError()}.");
 
-    /// <summary>Null when there is no such folder any more.</summary>
+    /// <summary>Opens a subdirectory. Returns null if it no longer exists.</summary>
     public DiskFolder? Enter(string name)
     {
         var handle = DiskCalls.Open(_handle, NameOf(name), Libc.CloseOnExec | Libc.NoFollow | DoNotWait, 0);
         return handle.IsInvalid ? Missing(name, (DiskFolder?)null) : new DiskFolder(handle);
     }
 
-    /// <summary>Null when there is none.</summary>
+    /// <summary>Returns null if the entry does not exist.</summary>
     public DiskEntry? Look(string name)
     {
         var record = new byte[DiskEntry.RecordBytes];
         return DiskCalls.Describe(_handle, NameOf(name), Libc.LinkItself, DiskEntry.BasicFacts, record) == 0 ? DiskEntry.Read(record) : Missing(name, (DiskEntry?)null);
     }
 
-    /// <summary>Of the folder itself, or of an open file.</summary>
+    /// <summary>Returns the metadata of an open file or directory.</summary>
     public static DiskEntry LookAt(SafeFileHandle open)
     {
         const int emptyPath = 0x1000;
         var record = new byte[DiskEntry.RecordBytes];
-        return DiskCalls.Describe(open, [0], emptyPath, DiskEntry.BasicFacts, record) == 0 ? DiskEntry.Read(record) : throw new IOException($"An open file could not be looked at: {Libc.LastError()}.");
+        return DiskCalls.Describe(open, [0], emptyPath, DiskEntry.BasicFacts, record) == 0 ? DiskEntry.Read(record) : throw new IOException($"Could not read the metadata of an open file: {Libc.LastError()}.");
     }
 
     public IReadOnlyList<string> Names()
@@ -66,7 +68,7 @@ internal sealed class DiskFolder : IDisposable
             throw new IOException($"A folder could not be read: {Libc.LastError()}.");
         }
 
-        // The list has it now, and closes it.
+        // The directory stream now owns the descriptor and closes it.
         again.SetHandleAsInvalid();
         var names = new List<string>();
         while (DiskCalls.NextEntry(list) is var entry and not 0)
@@ -80,24 +82,24 @@ internal sealed class DiskFolder : IDisposable
         return names.FindAll(name => name is not ("." or ".."));
     }
 
-    /// <summary>Null when there is none any more.</summary>
+    /// <summary>Opens a file for reading. Returns null if it no longer exists.</summary>
     public SafeFileHandle? Read(string name)
     {
         var file = DiskCalls.Open(_handle, NameOf(name), Libc.CloseOnExec | Libc.NoFollow | DoNotWait, 0);
         return file.IsInvalid ? Missing(name, (SafeFileHandle?)null) : file;
     }
 
-    /// <param name="isNew">Whether it is not there yet.</param>
+    /// <param name="isNew">Whether to create the file.</param>
     public SafeFileHandle Write(string name, bool isNew) =>
         DiskCalls.Open(_handle, NameOf(name), Libc.CloseOnExec | Libc.NoFollow | (isNew ? WriteNew : Libc.ReadWrite), OwnerOnly) is { IsInvalid: false } file ? file : throw Failure(name);
 
-    /// <summary>Gives a file of this folder a further name in another one.</summary>
-    /// <returns>Whether that is possible: both may be on different disks, or the disk may have no such thing.</returns>
+    /// <summary>Creates a hard link to the file in another directory.</summary>
+    /// <returns>False if that is impossible, for example across file systems or without hard link support.</returns>
     public bool TryLink(string name, DiskFolder to, string newName) => DiskCalls.Link(_handle, NameOf(name), to._handle, NameOf(newName), 0) == 0;
 
     public void MakeFolder(string name) => Require(DiskCalls.MakeFolder(_handle, NameOf(name), OwnerEnters), name);
 
-    /// <summary>Makes one that is neither file nor folder, as it is elsewhere.</summary>
+    /// <summary>Recreates a symbolic link or special file from another directory.</summary>
     public void MakeLike(string name, DiskFolder other, DiskEntry seen)
     {
         var target = new byte[MostTarget];

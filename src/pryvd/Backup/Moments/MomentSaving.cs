@@ -4,23 +4,24 @@ using Pryvd.Hosting;
 namespace Pryvd.Backup.Moments;
 
 /// <summary>
-/// Saves the files of an instance that runs, as they were at one moment. A copy beside them is brought up to date while the instance writes, and finished while it stands still.
-/// Then it goes on, and the copy is saved.
+/// Backs up the files of a running instance as of one point in time. A local copy is updated while the instance runs and
+/// completed while the instance is frozen. The instance then resumes, and the copy is backed up.
 /// </summary>
-/// <param name="saving">Reaches the place.</param>
-/// <param name="order">What to save.</param>
-/// <param name="home">Where it is.</param>
-/// <param name="hold">Does something while nothing writes to the files; says why that was not kept up, or null.</param>
+/// <param name="saving">Writes to the repository.</param>
+/// <param name="home">The instance's data folder.</param>
+/// <param name="hold">Runs an action while writes are blocked. Returns why the freeze ended early, or null.</param>
 internal sealed class MomentSaving(Saving saving, BackupOrder order, string home, Func<Func<CancellationToken, Task>, CancellationToken, Task<string?>> hold)
 {
     private const int MostTries = 3;
     private const int MostRounds = 5;
 
-    /// <summary>What the last round before the moment may take, as the moment itself takes about as long.</summary>
+    /// <summary>
+    /// Live passes repeat until one is this fast, because the frozen pass takes about as long as the last live pass.
+    /// </summary>
     private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(200);
 
-    /// <returns>What was saved, for people; else why there is no such copy, and nothing was kept.</returns>
-    /// <exception cref="ResticException">The place does not take it.</exception>
+    /// <returns>A summary of the backup, or the reason why no snapshot could be taken and nothing was stored.</returns>
+    /// <exception cref="ResticException">The repository did not accept the backup.</exception>
     public async Task<(string? Saved, string Why)> RunAsync(CancellationToken cancel)
     {
         for (var attempt = 1; attempt <= MostTries; attempt++)
@@ -38,10 +39,11 @@ internal sealed class MomentSaving(Saving saving, BackupOrder order, string home
             }
         }
 
-        return (null, "files that had rested for long were written to just then");
+        return (null, "files that had been unchanged for a long time were modified during the backup");
     }
 
-    /// <returns>Null when a file was written to that the copy shares with the instance. Next time it is copied.</returns>
+    /// <returns>Null if the instance modified a file that is hard-linked into the copy. The next attempt copies that
+    /// file.</returns>
     private async Task<(string? Saved, string Why)?> OnceAsync(CancellationToken cancel)
     {
         var copy = $"{order.Beside}/home";
@@ -79,13 +81,13 @@ internal sealed class MomentSaving(Saving saving, BackupOrder order, string home
         }
         catch (IOException)
         {
-            // The backup is made. The next one reads more than it has to.
+            // The backup succeeded. Without this record the next backup only reads more than necessary.
         }
 
         return (saved.Words, "");
     }
 
-    /// <returns>Why the copy is not of one moment; null when it is.</returns>
+    /// <returns>Why the copy is not a consistent snapshot, or null if it is.</returns>
     private async Task<string?> TakeAsync(TreeCopy tree, CancellationToken cancel)
     {
         string? why = null;

@@ -12,7 +12,7 @@ internal sealed record SavedBefore(string Copy, DateTimeOffset Ended, IReadOnlyS
 {
     private const int MaxBytes = 1 << 30;
 
-    /// <summary>Null when nothing is known; all files are then read again.</summary>
+    /// <summary>Returns null if there is no valid record. All files are then read again.</summary>
     public static SavedBefore? Read(string file)
     {
         var content = PlainFile.Read(file, MaxBytes).AsSpan();

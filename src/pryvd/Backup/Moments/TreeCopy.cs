@@ -6,50 +6,55 @@ using Pryvd.Model;
 namespace Pryvd.Backup.Moments;
 
 /// <summary>
-/// Makes a folder equal to another one, again and again. A file that has rested for long is only a further name of the same file, so that the copy takes as much room and time
-/// as was written lately. Each change shows in a time that the kernel sets.
+/// Repeatedly synchronizes a copy with a source folder. Files that have been unchanged for a long time are hard-linked, so the
+/// time and space needed depend only on recent writes. Changes are detected by ctime.
 /// </summary>
-/// <param name="source">Is written to.</param>
-/// <param name="copy">An empty folder that nobody else enters, best on the same disk.</param>
-/// <param name="now">By the clock of this machine, as its files have it.</param>
-/// <param name="readAt">What has changed since counts as written, whatever it says; null where nothing is known.</param>
+/// <param name="source">The folder that the instance writes to.</param>
+/// <param name="copy">An empty private folder, preferably on the same file system.</param>
+/// <param name="now">The local machine's time, which file timestamps use.</param>
+/// <param name="readAt">Files with a later ctime count as recently written, regardless of their mtime. Null if unknown.</param>
 internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, DateTimeOffset? readAt)
 {
-    /// <summary>What a database writes to, it writes to at least this often.</summary>
+    /// <summary>
+    /// Files unchanged for this long are hard-linked. A database writes to its active files more often than this.
+    /// </summary>
     private static readonly TimeSpan Rest = TimeSpan.FromDays(7);
 
-    /// <summary>Left to the log and the state of the node. Of a large disk a tenth is left, to what runs there.</summary>
+    /// <summary>
+    /// Disk space reserved for the node's log and state. On a large disk, a tenth is reserved for the workloads instead.
+    /// </summary>
     private const long SpareBytes = 256L << 20;
 
-    /// <summary>Of memory, for what is known of each file.</summary>
+    /// <summary>Estimated memory use per tracked file.</summary>
     private const int BytesOfEntry = 600;
 
     private const long NanosPerMilli = 1_000_000;
 
-    /// <summary>The kernel's clock for files is a little late.</summary>
+    /// <summary>The kernel's clock for file timestamps lags slightly.</summary>
     private const long MarginMs = 100;
 
     private readonly long _restedSince = (now - Rest).ToUnixTimeMilliseconds() * NanosPerMilli;
     private readonly long _readAt = readAt?.ToUnixTimeMilliseconds() * NanosPerMilli ?? long.MaxValue;
     private readonly Known _root = new() { Inside = [] };
 
-    // By device and inode. A file may have several names, and the copy has them, too.
+    // Copied files by device and inode, so that hard links in the source become hard links in the copy.
     private readonly Dictionary<(uint Device, ulong Inode), (string Path, Known Known)> _several = [];
 
-    // What changed before that was on the disk when the last round read it, so that a later change shows.
+    // Changes before this time were flushed before the last pass read them, so any later write updates the ctime.
     private long _flushed;
     private long _room;
 
-    // What runs on this machine needs its memory, too.
+    // Use at most a quarter of the memory, because the workloads need the rest.
     private readonly long _mostEntries = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 / BytesOfEntry;
     private long _entries;
 
     /// <summary>The <see cref="Identities"/> of the previous backup, which copied files must not have again.</summary>
     public IReadOnlySet<ulong> SavedIdentities { get; init; } = new HashSet<ulong>();
 
-    /// <param name="isStill">Whether nothing writes now. Else all that was written is flushed first, because a program that writes to a mapped file changes its times only after that.</param>
-    /// <param name="cancel">Gives up; the next time goes on.</param>
-    /// <exception cref="IOException">Something cannot be copied, or there is no room.</exception>
+    /// <param name="isStill">Whether writes are blocked. If not, the disk is flushed first, because writes to a memory-mapped
+    /// file update its timestamps again only after a flush.</param>
+    /// <param name="cancel">Aborts the update; the next call continues it.</param>
+    /// <exception cref="IOException">A file cannot be copied, or there is not enough space.</exception>
     public void Update(bool isStill, CancellationToken cancel)
     {
         var began = (DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - MarginMs) * NanosPerMilli;
@@ -68,7 +73,9 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
         _flushed = isStill ? _flushed : began;
     }
 
-    /// <summary>Whether a file was written to that has rested until the last update, so that the copy shows it as it is now.</summary>
+    /// <summary>
+    /// Returns whether a hard-linked file was modified after the last update, which makes the copy inconsistent.
+    /// </summary>
     public bool HasLeak()
     {
         using var root = DiskFolder.Open(copy);
@@ -132,10 +139,13 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
         return false;
     }
 
-    /// <summary>A file that was only deleted since has changed, too, and keeps its content here.</summary>
+    /// <summary>
+    /// A new ctime with a different link count is not a modification: the source was only deleted, and the copy keeps the
+    /// content.
+    /// </summary>
     private static bool IsOther(DiskEntry? now, DiskEntry seen) => now is null || now.Written != seen.Written || (now.Changed != seen.Changed && now.Links == seen.Links);
 
-    /// <summary>What the copy has under a name.</summary>
+    /// <summary>One file or folder in the copy.</summary>
     private sealed class Known
     {
         private static readonly Dictionary<string, Known> Nothing = [];
@@ -146,7 +156,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
 
         public bool IsFolder => Inside != Nothing;
 
-        /// <summary>Null where it is a further name of what the source has.</summary>
+        /// <summary>Null if the entry is a hard link to the source.</summary>
         public CopiedContent? Content { get; init; }
 
         /// <summary>The inode of the copied file, if there is <see cref="Content"/>.</summary>
@@ -180,7 +190,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
             Attributes.Copy(from.Handle, to.Handle, DiskFolder.LookAt(from.Handle));
         }
 
-        /// <returns>False when it is gone.</returns>
+        /// <returns>False if the source folder no longer exists.</returns>
         private bool Inner(DiskFolder from, DiskFolder to, Known known, string name, string path)
         {
             if (known.Inside.GetValueOrDefault(name) is not { IsFolder: true } inner)
@@ -201,7 +211,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
             return true;
         }
 
-        /// <returns>False when it is gone.</returns>
+        /// <returns>False if the source file no longer exists.</returns>
         private bool File(DiskFolder from, DiskFolder to, Known known, string name, DiskEntry seen, string path)
         {
             var former = known.Inside.GetValueOrDefault(name);
@@ -225,7 +235,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
 
         private static bool IsOwn(Known? former, DiskEntry seen) => former is { Content: not null } && former.Seen.IsOfSame(seen);
 
-        /// <summary>A further name of a file that the copy has already.</summary>
+        /// <summary>Creates a hard link to a file that is already in the copy.</summary>
         private bool IsNamed((string Path, Known Known) first, DiskFolder to, Known known, string name)
         {
             Remove(to, known, name);
@@ -243,14 +253,14 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
             return true;
         }
 
-        /// <returns>False when it is gone.</returns>
+        /// <returns>False if the source file no longer exists.</returns>
         private bool Make(DiskFolder from, DiskFolder to, Known known, string name, DiskEntry seen, string path)
         {
             var wasThere = known.Inside.GetValueOrDefault(name)?.Seen?.IsOfSame(seen) == true;
             Remove(to, known, name);
             if ((!seen.IsFile || (!wasThere && tree.Rests(seen) && seen.Changed < tree._readAt)) && from.TryLink(name, to, name))
             {
-                // It may be another file by now.
+                // The source may have been replaced in the meantime, so check the linked file again.
                 if (to.Look(name) is { } linked && (!linked.IsFile || tree.Rests(linked)))
                 {
                     known.Inside[name] = new Known { Seen = linked };
@@ -271,7 +281,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
             return true;
         }
 
-        /// <returns>False when it is gone.</returns>
+        /// <returns>False if the source file no longer exists.</returns>
         private bool Update(DiskFolder from, DiskFolder to, string name, Known known)
         {
             using var file = from.Read(name);
@@ -280,7 +290,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
                 return false;
             }
 
-            // Until it is whole, it counts as changed.
+            // The file counts as changed until it has been copied completely.
             known.Seen = seen with { Changed = 0 };
             using var target = to.Write(name, isNew: false);
             known.Content!.Update(file, target, seen, Reserve, cancel);
@@ -310,7 +320,7 @@ internal sealed class TreeCopy(string source, string copy, DateTimeOffset now, D
             tree._room -= bytes;
             if (tree._room < 0)
             {
-                throw new IOException($"there is no room on its disk for a copy of what was written lately; {Quantities.Show(-tree._room)} more are needed");
+                throw new IOException($"there is not enough space on its disk to copy the recently written files; {Quantities.Show(-tree._room)} more are needed");
             }
         }
 

@@ -5,17 +5,21 @@ using Pryvd.Model;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Makes the cluster run what files say, or what a component was before: shows what changes, asks, applies it, and waits until all is healthy.</summary>
-/// <param name="given">Without files when a former version is wanted.</param>
-/// <param name="former">Null for files.</param>
+/// <summary>
+/// Applies component files or rolls back to a previous version: shows the plan, asks for confirmation, applies the change and
+/// waits until all instances are healthy.
+/// </summary>
+/// <param name="given">Contains no files for a rollback.</param>
+/// <param name="former">The version to roll back to, or null to apply files.</param>
 internal sealed class Applying(Call call, ComponentFiles given, FormerVersion? former = null)
 {
-    /// <summary>What changes around a run its node finds out a moment later.</summary>
+    /// <summary>Time that a node needs to report on a change that does not restart the instance.</summary>
     public static readonly TimeSpan ToldWithin = TimeSpan.FromSeconds(1);
 
-    /// <param name="yes">Nobody is asked.</param>
-    /// <param name="isDetached">It is not waited for.</param>
-    /// <param name="ifVersion">That the one component must have; null for the one that the plan was shown for.</param>
+    /// <param name="yes">Skips the confirmation.</param>
+    /// <param name="isDetached">Returns without waiting for the instances.</param>
+    /// <param name="ifVersion">The version that the single component must have, or null for the version on which the plan was
+    /// based.</param>
     public async Task Run(bool yes, bool isDetached, long? ifVersion)
     {
         var plan = await Plan();
@@ -75,7 +79,10 @@ internal sealed class Applying(Call call, ComponentFiles given, FormerVersion? f
         }
     }
 
-    /// <summary>Somebody who was faster is not overruled: what was shown would not be what is done.</summary>
+    /// <summary>
+    /// Sends the versions on which the plan was based, so that the request fails after a concurrent change instead of doing
+    /// something that was not shown.
+    /// </summary>
     private Task<ApplyComponentsReply> Apply(PlanComponentsReply plan, long? ifVersion) => call.Write((id, options) =>
     {
         var request = new ApplyComponentsRequest { RequestId = id, Files = { given.Files }, Former = former, SeenVersions = { plan.Versions } };
@@ -87,7 +94,10 @@ internal sealed class Applying(Call call, ComponentFiles given, FormerVersion? f
         return call.Daemon.Components.ApplyComponentsAsync(request, options);
     });
 
-    /// <summary>Whether checks, files or the number of programs changed, of the component or of a part. Its instances count as healthy until their nodes say that those are still to pass, or cannot be made.</summary>
+    /// <summary>
+    /// Returns whether checks, files or a part's process count changed. After such a change, instances still appear healthy until
+    /// their nodes report pending checks or a failure.
+    /// </summary>
     private static bool IsToldLater(ComponentDiff diff) => diff.Change == "changed" && diff.Fields.Any(field => $".{field.Path}" is var path
         && (path.Contains(".checks", StringComparison.Ordinal) || path.Contains(".files", StringComparison.Ordinal) || (path.StartsWith(".parts", StringComparison.Ordinal) && path.EndsWith(".count", StringComparison.Ordinal))));
 
@@ -103,8 +113,16 @@ internal sealed class Applying(Call call, ComponentFiles given, FormerVersion? f
     {
         var changed = reply.Components.Count(diff => diff.Change != "unchanged");
         var what = $"{reply.Components.Count} {(reply.Components.Count == 1 ? "component" : "components")} applied, {changed} changed";
-        return isDetached ? $"{what}. See 'pryvd component list'."
-            : held.Count == 0 ? $"{what}{(isRunning ? "; all instances are healthy" : "")}."
-            : Visible.Of($"{what}. {string.Join(" ", held.Values.Select(Sentence.Of))}");
+        if (isDetached)
+        {
+            return $"{what}. See 'pryvd component list'.";
+        }
+
+        if (held.Count == 0)
+        {
+            return $"{what}{(isRunning ? "; all instances are healthy" : "")}.";
+        }
+
+        return Visible.Of($"{what}. {string.Join(" ", held.Values.Select(Sentence.Of))}");
     }
 }

@@ -5,12 +5,12 @@ using Pryvd.Cli.Printing;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Uploads artifacts to this node, once. The others fetch them from it.</summary>
+/// <summary>Uploads artifacts that the daemon does not have yet. The other nodes fetch them from its node.</summary>
 internal sealed class ArtifactUpload(Call call)
 {
     private const int PieceBytes = 256 * 1024;
 
-    // Longest pause between two pieces. The whole may take as long as it needs.
+    // Maximum time between two chunks. The upload as a whole has no timeout.
     private static readonly TimeSpan _silence = TimeSpan.FromSeconds(60);
 
     public async Task Give(IReadOnlyDictionary<string, string> uploads)
@@ -38,10 +38,10 @@ internal sealed class ArtifactUpload(Call call)
         }
         catch (Exception e) when (silence.IsCancellationRequested && !call.Stop.IsCancellationRequested && e is RpcException or OperationCanceledException)
         {
-            throw CliException.Failed($"The daemon stopped taking {path}; nothing was changed.", "allow more silence with --timeout");
+            throw CliException.Failed($"The upload of {path} stalled; nothing was changed.", "allow more time with --timeout");
         }
 
-        Tell($"{Path.GetFileName(path)}: {content.Length} bytes were given to this node.");
+        Tell($"{Path.GetFileName(path)}: {content.Length} bytes uploaded to this node.");
     }
 
     private async Task Send(IClientStreamWriter<PutArtifactRequest> pieces, FileStream content, string sha256, CancellationTokenSource silence)

@@ -4,7 +4,7 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Makes a call until it succeeds, fails for good, or its time is over.</summary>
+/// <summary>Retries a call until it succeeds, fails permanently or times out.</summary>
 internal sealed class Attempts(TimeProvider clock, TimeSpan timeout, CancellationToken stop)
 {
     private readonly Deadline _deadline = Deadline.In(timeout);
@@ -24,7 +24,7 @@ internal sealed class Attempts(TimeProvider clock, TimeSpan timeout, Cancellatio
             }
             catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded && refused is not null)
             {
-                // The reason for trying again explains more than the end of the time.
+                // The error that caused the retry is more informative than the timeout.
                 throw refused;
             }
             catch (RpcException e) when (NextWait(e, attempt) is { } wait)

@@ -8,8 +8,8 @@ using Pryvd.Model;
 namespace Pryvd.Cli.Calling;
 
 /// <summary>
-/// Where the backups are: as the cluster knows it, or as somebody says who has lost the cluster. Then no daemon is asked, and restic's own variables
-/// (RESTIC_PASSWORD, AWS_ACCESS_KEY_ID, ...) count.
+/// Determines the backup location, either from the cluster's settings or from the command line after the cluster was lost. In the
+/// second case no daemon is contacted, and restic's own variables (RESTIC_PASSWORD, AWS_ACCESS_KEY_ID, ...) apply.
 /// </summary>
 internal sealed class BackupPlace
 {
@@ -24,14 +24,19 @@ internal sealed class BackupPlace
 
     public Option<string> KeyFile { get; } = new("--key-file") { Description = "With --place: a file with the key that 'backup setup' printed (RESTIC_PASSWORD); - for standard input", HelpName = "FILE" };
 
-    /// <summary>The place that was named on the command line or by the environment; null where the cluster is asked.</summary>
+    /// <summary>
+    /// Returns the location from the command line or the environment, or null if the cluster's setting applies.
+    /// </summary>
     public string? Named(Call call) => call.Value(Place) ?? (call.Terminal.Environment(PlaceVariable) is { Length: > 0 } named ? named : null);
 
-    /// <summary>The cluster that is asked, as its backups name it; null where none is.</summary>
+    /// <summary>Returns the name under which the cluster's backups are stored, or null if no cluster is contacted.</summary>
     public async Task<string?> ClusterAsync(Call call) =>
         Named(call) is null && await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options)) is { ClusterId.Length: > 0 } status ? Places.NameOf(status.Cluster, status.ClusterId) : null;
 
-    /// <summary>Of what this cluster has saved, only its own backups: another one at the same place may have instances of the same names.</summary>
+    /// <summary>
+    /// Hides other clusters' backups of subjects that this cluster has also backed up, because clusters that share a repository
+    /// may use the same instance names.
+    /// </summary>
     public async Task<IReadOnlyList<SavedCopy>> OwnAsync(Call call, IReadOnlyList<SavedCopy> copies)
     {
         var own = await ClusterAsync(call);
@@ -39,7 +44,7 @@ internal sealed class BackupPlace
         return [.. copies.Where(copy => copy.Cluster == own || !saved.Contains(copy.Subject))];
     }
 
-    /// <summary>What is kept in a place, which has to answer within the time of the command.</summary>
+    /// <summary>Opens the repository's catalog with the command's timeout.</summary>
     public static Copies CopiesAt(Call call, Repository place) => call.Timeout is { } timeout ? new Copies(place) { Patience = timeout } : new Copies(place);
 
     public async Task<Repository> OpenAsync(Call call)
@@ -54,30 +59,30 @@ internal sealed class BackupPlace
 
             return environment.Count > 0 || Array.Exists(KeyVariables, name => call.Terminal.Environment(name) is { Length: > 0 })
                 ? Places.Open(named, environment, rate: 0) with { TakesSurroundings = true }
-                : throw CliException.Usage("Backups open only with their key.", "name a file that has it with --key-file");
+                : throw CliException.Usage("The key is required to open the backups.", "pass a file that contains it with --key-file");
         }
 
         var known = await Known(call, reveal: true);
         return known.GetValueOrDefault(BackupSettings.ToKey) is { } place
-            ? await OpenAsync(call, place, Environment(known), ". Where this machine has that folder at another path, name it with --place, and a file with the key with --key-file")
-            : throw CliException.Failed("The cluster has no place for backups yet.", "name one with 'pryvd backup setup'; for the backups of another cluster add --place");
+            ? await OpenAsync(call, place, Environment(known), ". If this machine has that folder at another path, pass the path with --place, and a file with the key with --key-file")
+            : throw CliException.Failed("The cluster has no backup location yet.", "set one with 'pryvd backup setup'; for the backups of another cluster add --place");
     }
 
-    /// <summary>A place of the cluster, also in the folder of another node.</summary>
-    /// <param name="hint">What else helps where this machine does not have the folder.</param>
-    /// <exception cref="CliException">It is a folder of a machine where this command does not run.</exception>
+    /// <summary>Opens a backup location of the cluster, which may be a folder on another node.</summary>
+    /// <param name="hint">Additional advice for the case that this machine does not have the folder.</param>
+    /// <exception cref="CliException">The location is a folder that this machine cannot reach.</exception>
     public static async Task<Repository> OpenAsync(Call call, string place, IReadOnlyDictionary<string, string> environment, string hint = "")
     {
         var self = Places.NodeOf(place) is null ? null : (await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options))).Node;
         if (call.Daemon.Host is { } host && ((place.StartsWith('/') && SharedFolder.MarkOf(place) is null) || Places.FolderOn(place, self) is not null))
         {
-            throw CliException.Usage($"The backups are in a folder of the nodes, {place}, and this command runs on another machine.", $"give the command on a node, such as {host}{hint}");
+            throw CliException.Usage($"The backups are in a folder of the nodes, {place}, and this command runs on another machine.", $"run the command on a node, such as {host}{hint}");
         }
 
         return Places.Open(place, environment, rate: 0, self, $"{string.Join(' ', GuardLauncher.OwnProgram)} stream --socket {call.Daemon.Socket}");
     }
 
-    /// <summary>The settings of the cluster by their keys, without quotes.</summary>
+    /// <summary>Returns the cluster's backup settings by key, without JSON quotes.</summary>
     public static async Task<IReadOnlyDictionary<string, string>> Known(Call call, bool reveal)
     {
         var reply = await Pages.All(call, new ListVarsRequest { Scope = ScopeText.Default, Prefix = BackupSettings.Prefix, Reveal = reveal });

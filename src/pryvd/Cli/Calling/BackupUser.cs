@@ -6,15 +6,15 @@ using Pryvd.Operations;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>The user whose backups somebody means. A name is found as the cluster finds it, but no cluster is needed.</summary>
+/// <summary>The --user option of backup commands. Names are normalized as in the cluster, but no cluster is needed.</summary>
 internal sealed class BackupUser
 {
-    public Option<string> Name { get; } = new("--user") { Description = "The data of this user alone", HelpName = "USER" };
+    public Option<string> Name { get; } = new("--user") { Description = "Only this user's data", HelpName = "USER" };
 
     public Option<string> Component { get; } = UserArguments.Component();
 
-    /// <summary>Of these backups those that are meant; all when no user is named.</summary>
-    /// <exception cref="CliException">It is no name.</exception>
+    /// <summary>Returns the backups of the given user, or all backups if no user is given.</summary>
+    /// <exception cref="CliException">The user name is invalid.</exception>
     public IReadOnlyList<SavedCopy> Of(Call call, IReadOnlyList<SavedCopy> copies)
     {
         if (call.Value(Name) is not { } text)
@@ -26,12 +26,12 @@ internal sealed class BackupUser
         return [.. copies.Where(copy => BackupJob.UserOf(copy.Subject) is var (component, key) && key == name.Key && (call.Value(Component) ?? component) == component)];
     }
 
-    /// <summary>What somebody means who wants one backup: this user, or something else.</summary>
-    /// <param name="other">Null where nothing else was named.</param>
-    /// <exception cref="CliException">It is neither or both, or several components have backups of the user.</exception>
+    /// <summary>Returns the subject of the backup to use: the given user, or <paramref name="other"/>.</summary>
+    /// <param name="other">The subject given as an argument, or null.</param>
+    /// <exception cref="CliException">Neither or both were given, or several components have backups of the user.</exception>
     public string SubjectOr(Call call, string? other, IReadOnlyList<SavedCopy> copies) => (call.Value(Name), other) switch
     {
-        (null, null) => throw CliException.Usage("Say which instance, or which user with --user."),
+        (null, null) => throw CliException.Usage("Specify an instance, or a user with --user."),
         (null, { } named) => named,
         (_, null) => SubjectOf(call, copies),
         _ => throw CliException.Usage("Name an instance or a user, not both at once."),
@@ -40,7 +40,7 @@ internal sealed class BackupUser
     private string SubjectOf(Call call, IReadOnlyList<SavedCopy> copies) => Of(call, copies).Select(copy => copy.Subject).Distinct(StringComparer.Ordinal).ToList() switch
     {
         [var only] => only,
-        [] => throw new CliException(ExitCode.NotFound, $"There is no backup of the user {call.Value(Name)}.", "'pryvd backup list' shows all that there are, those of whole instances too"),
-        var several => throw CliException.Usage($"There are backups of {string.Join(" and ", several)}.", "say with --component whose data it is"),
+        [] => throw new CliException(ExitCode.NotFound, $"There is no backup of the user {call.Value(Name)}.", "'pryvd backup list' shows all backups, including those of whole instances"),
+        var several => throw CliException.Usage($"There are backups of {string.Join(" and ", several)}.", "choose the component with --component"),
     };
 }

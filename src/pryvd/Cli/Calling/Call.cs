@@ -39,28 +39,36 @@ internal sealed class Call : IDisposable
 
     public Output Output => field ??= new Output(Terminal, IsJson);
 
-    /// <summary>Opened at its first use, so that wrong usage never reaches the daemon, and again when its way over ssh was cut.</summary>
+    /// <summary>
+    /// The connection to the daemon. It is opened on first use, so that usage errors never reach the daemon, and reopened if its
+    /// ssh tunnel has closed.
+    /// </summary>
     public Connection Daemon
     {
         get
         {
             lock (_connecting)
             {
-                return _connection = _connection is { IsCut: true } cut ? Again(cut) : _connection ?? Connect();
+                if (_connection is { IsCut: true } cut)
+                {
+                    _connection = Again(cut);
+                }
+
+                return _connection ??= Connect();
             }
         }
     }
 
-    /// <summary>The context that was named for this one command; null for none.</summary>
+    /// <summary>The context from --context or PRYVD_CONTEXT, or null.</summary>
     public string? ContextName => Text(_kit.Context, "PRYVD_CONTEXT");
 
     /// <summary>The value of --timeout, or of PRYVD_TIMEOUT; null when neither is set.</summary>
     public TimeSpan? Timeout => GivenTimeout ?? TimeoutOfEnvironment;
 
-    /// <summary>For how long a command waits for what the cluster does by itself.</summary>
+    /// <summary>How long a command waits for the cluster to carry out a change.</summary>
     public TimeSpan LongTimeout => Timeout ?? DefaultLongTimeout;
 
-    /// <summary>The value of --timeout for this one command.</summary>
+    /// <summary>The value of --timeout, ignoring PRYVD_TIMEOUT.</summary>
     public TimeSpan? GivenTimeout => Value(_kit.Timeout);
 
     public T? Value<T>(Option<T> option) => _arguments.GetValue(option);
@@ -71,10 +79,10 @@ internal sealed class Call : IDisposable
 
     public ReadMode Mode(Option<bool> stale) => new() { Stale = Value(stale) };
 
-    /// <summary>Reads. Without a leader it tries again until the time is over.</summary>
+    /// <summary>Makes a read call. Retries until the timeout while there is no leader.</summary>
     public Task<T> Read<T>(Func<CallOptions, AsyncUnaryCall<T>> call) => NewAttempts().Run(call);
 
-    /// <summary>Writes. Every try has the same request id, so that the write is applied once.</summary>
+    /// <summary>Makes a write call. All retries use the same request id, so that the write is applied only once.</summary>
     public async Task<T> Write<T>(Func<string, CallOptions, AsyncUnaryCall<T>> call)
     {
         var attempts = NewAttempts();
@@ -82,14 +90,14 @@ internal sealed class Call : IDisposable
         return await attempts.Run(options => call(id.RequestId, options));
     }
 
-    /// <summary>As the other one; the request gets the id.</summary>
+    /// <summary>Makes a write call and sets the request id on <paramref name="request"/>.</summary>
     public Task<T> Write<T>(IIdentifiedRequest request, Func<CallOptions, AsyncUnaryCall<T>> call) => Write((id, options) =>
     {
         request.RequestId = id;
         return call(options);
     });
 
-    /// <summary>Calls once, because the answer is about this moment and this node.</summary>
+    /// <summary>Makes a call without retries, for answers about this node's current state.</summary>
     public async Task<T> Once<T>(Func<CallOptions, AsyncUnaryCall<T>> call, TimeSpan? timeout = null)
     {
         var patience = Patience(timeout ?? _defaultTimeout);
@@ -102,7 +110,9 @@ internal sealed class Call : IDisposable
     public CallOptions StreamOptions(TimeSpan? timeout) =>
         new(deadline: timeout is { } bound ? (Terminal.Clock.GetUtcNow() + bound).UtcDateTime : null, cancellationToken: Stop);
 
-    /// <summary>Explains an exception, after a look at the socket or the status when that helps.</summary>
+    /// <summary>
+    /// Converts an exception to a CLI error, probing the socket or the daemon's status if that gives a better explanation.
+    /// </summary>
     public async Task<CliException> Explain(Exception e)
     {
         var failure = _connection is null ? Failure.Of(e, Stop.IsCancellationRequested) : await Failure.Explain(e, _connection, Stop);
@@ -114,12 +124,14 @@ internal sealed class Call : IDisposable
         return failure is { ExitCode: ExitCode.WrongUsage, Hint: null } ? CliException.Usage(failure.Message, UsageError.SeeHelp(_arguments)) : failure;
     }
 
-    /// <summary>The same command for what has to come to its end after Ctrl-C.</summary>
+    /// <summary>Returns a copy of this call that ignores Ctrl-C, for work that must finish after an interrupt.</summary>
     public Call Lasting() => new(_kit, _arguments, CancellationToken.None);
 
     public void Dispose() => _connection?.Dispose();
 
-    /// <summary>What was said for this command wins over what the environment says, and that over the context that is used.</summary>
+    /// <summary>
+    /// Command-line options take precedence over environment variables, which take precedence over the current context.
+    /// </summary>
     private Connection Connect()
     {
         var socket = Value(_kit.Socket) ?? (Value(_kit.Context) is null ? Text(_kit.Socket, "PRYVD_SOCKET") : null);
@@ -143,7 +155,7 @@ internal sealed class Call : IDisposable
         return connection;
     }
 
-    /// <summary>A failure counts as that of a call, so that a watch goes on trying.</summary>
+    /// <summary>Reports a failure to reconnect as an RPC failure, so that a watch keeps retrying.</summary>
     private Connection Again(Connection cut)
     {
         try
@@ -158,7 +170,10 @@ internal sealed class Call : IDisposable
         }
     }
 
-    /// <summary>How long to try, once the way to the daemon is there: what that took of --timeout is gone, but nobody's default ends before a slow ssh.</summary>
+    /// <summary>
+    /// Connects, then returns the time left for the call. Connecting counts against an explicit timeout but not against the
+    /// default, because ssh can be slow.
+    /// </summary>
     private TimeSpan Patience(TimeSpan otherwise)
     {
         _ = Daemon;

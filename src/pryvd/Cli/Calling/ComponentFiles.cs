@@ -7,27 +7,27 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Component files on this machine, with the artifacts and templates beside them.</summary>
-/// <param name="Uploads">Path of each artifact, by its content: 64 hexadecimal digits.</param>
+/// <summary>Local component files, with the artifacts and templates that they refer to.</summary>
+/// <param name="Uploads">The path of each artifact, keyed by its SHA-256 hash in hex.</param>
 internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadOnlyDictionary<string, string> Uploads)
 {
-    /// <summary>That the cluster has to get with them; only compose files bring some.</summary>
+    /// <summary>Secrets to store together with the components. Only compose files have any.</summary>
     public ProjectSecrets Secrets { get; init; } = ProjectSecrets.None;
 
     public static readonly ComponentFiles None = new([], new Dictionary<string, string>());
 
     private const int MaxBytes = 512 * 1024;
 
-    // Stands for one that is not looked up yet.
+    // Placeholder for an image that has not been resolved yet.
     private static readonly ArtifactContent _anyImage = new() { Sha256 = new string('0', 64), ImageId = $"sha256:{new string('0', 64)}" };
 
     // A registry may be slow.
     private static readonly TimeSpan _imagePatience = TimeSpan.FromMinutes(15);
 
-    /// <param name="call">The call; "-" reads its standard input.</param>
-    /// <param name="paths">Of the files, in their order. Compose files among them are one project, which the first begins.</param>
-    /// <param name="isPulled">Whether registries are asked for newer images.</param>
-    /// <exception cref="CliException">A file cannot be read. The daemon reports faults of its content.</exception>
+    /// <param name="paths">The files in order; "-" is standard input. All compose files among them form one project, with the
+    /// first as its main file.</param>
+    /// <param name="isPulled">Whether to check the registries for newer images.</param>
+    /// <exception cref="CliException">A file cannot be read. Errors in the content are reported by the daemon.</exception>
     public static async Task<ComponentFiles> Read(Call call, IEnumerable<string> paths, bool isPulled = false)
     {
         var texts = new List<(string Path, string Yaml)>();
@@ -45,8 +45,8 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         return await Of(call, [.. texts.Except(composed), ($"{first.Path} as a component", project.Yaml)], isPulled) with { Secrets = secrets };
     }
 
-    /// <param name="texts">Each with its path, beside which its artifacts and templates are.</param>
-    /// <inheritdoc cref="Read"/>
+    /// <param name="texts">Each file's content and path. Artifacts and templates are resolved relative to the path.</param>
+    /// <param name="isPulled">Whether to check the registries for newer images.</param>
     public static async Task<ComponentFiles> Of(Call call, IEnumerable<(string Path, string Yaml)> texts, bool isPulled = false)
     {
         var files = new List<ComponentFile>();
@@ -69,7 +69,7 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
 
             foreach (var template in SpecFiles.TemplatePaths(file.Yaml).Where(template => Path.Exists(Beside(path, template))))
             {
-                // Lines end as they do in a component file, wherever it was saved.
+                // Normalize line endings, so that the template does not depend on the platform that saved it.
                 var text = await BoundedText.FromFile(Beside(path, template), MaxBytes, call.Stop);
                 file.Templates[template] = text.ReplaceLineEndings("\n");
             }
@@ -81,7 +81,10 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         return new ComponentFiles(files, uploads);
     }
 
-    /// <summary>An image that is named is looked up once, so that all nodes run the same. That may take minutes, so the files are judged before.</summary>
+    /// <summary>
+    /// Resolves each image name once, so that all nodes run the same image. This can take minutes, so the files are validated
+    /// first.
+    /// </summary>
     private static async Task Take(Call call, List<ComponentFile> files, List<(ComponentFile File, string Image)> images, bool isPulled)
     {
         if (images.Count == 0)
@@ -102,11 +105,18 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
         }
     }
 
-    private static string About(string image, ArtifactContent found) =>
-        $"{image} {(found.PresentId == "" ? "is new to the cluster" : found.PresentId == found.ImageId ? "has not changed" : $"has changed: {Short(found.PresentId)} -> {Short(found.ImageId)}")}"
-        + $"{(found.Kept == "" ? "." : $"; it is the one of this node, because {found.Kept}")}";
+    private static string About(string image, ArtifactContent found)
+    {
+        var change = found.PresentId switch
+        {
+            "" => "is new to the cluster",
+            var id when id == found.ImageId => "has not changed",
+            var id => $"has changed: {Short(id)} -> {Short(found.ImageId)}",
+        };
+        return found.Kept == "" ? $"{image} {change}." : $"{image} {change}; this node's image is used, because {found.Kept}";
+    }
 
-    /// <summary>As engines show ids.</summary>
+    /// <summary>Shortens an image id as container engines do.</summary>
     private static string Short(string id) => id[(id.IndexOf(':', StringComparison.Ordinal) + 1)..] is { Length: > 12 } text ? text[..12] : id;
 
     private static Task<string> Text(Call call, string path) => path == "-"
@@ -116,7 +126,10 @@ internal sealed record ComponentFiles(IReadOnlyList<ComponentFile> Files, IReadO
     private static string Beside(string path, string artifact) =>
         Path.GetFullPath(artifact, path == "-" ? Directory.GetCurrentDirectory() : Path.GetDirectoryName(Path.GetFullPath(path))!);
 
-    /// <summary>A missing artifact is left out, and the daemon reports it with its line.</summary>
+    /// <summary>
+    /// Hashes an artifact and schedules its upload. A missing artifact is skipped, and the daemon reports it with its line
+    /// number.
+    /// </summary>
     private static async Task Add(ComponentFile file, string path, NamedContent named, Dictionary<string, string> uploads, CancellationToken stop)
     {
         BoundedText.RequireFile(path);

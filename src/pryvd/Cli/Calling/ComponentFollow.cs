@@ -4,25 +4,29 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Follows how the cluster says that components do, through restarts of the daemon, until whoever waits for something has it.</summary>
-/// <param name="names">None for all components.</param>
+/// <summary>Watches the state of components, across daemon restarts, until a condition holds.</summary>
+/// <param name="names">The components to watch, or empty for all.</param>
 internal sealed class ComponentFollow(Call call, params IReadOnlyCollection<string> names)
 {
-    /// <summary>Time alone can end a wait, too.</summary>
+    /// <summary>The condition is also checked periodically, because it may depend on time.</summary>
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A daemon that has told nothing by then hardly will.</summary>
+    /// <summary>Stop retrying if the daemon has sent no state by this deadline.</summary>
     private readonly Deadline _first = Deadline.In(TimeSpan.FromSeconds(20));
 
     private IReadOnlyDictionary<string, Component>? _now;
 
-    /// <summary>What somebody who gives up with Ctrl-C is told; null for nothing.</summary>
+    /// <summary>The hint to print if the user presses Ctrl-C, or null for none.</summary>
     public string? IfLeft { get; init; }
 
-    /// <summary>Whether a component that is being deleted is shown, too. It is lost to whoever waits for anything but its end.</summary>
+    /// <summary>
+    /// Whether components that are being deleted are included. Otherwise a named component counts as removed as soon as its
+    /// deletion starts.
+    /// </summary>
     public bool IsOfDeleted { get; init; }
 
-    /// <param name="isOver">Asked with the components by their names, after each change and now and then. What it throws ends the wait, too.</param>
+    /// <param name="isOver">The condition, called with the components by name after each change and periodically. An exception
+    /// from it also ends the wait.</param>
     public async Task Until(Func<IReadOnlyDictionary<string, Component>, Task<bool>> isOver)
     {
         try
@@ -31,7 +35,7 @@ internal sealed class ComponentFollow(Call call, params IReadOnlyCollection<stri
         }
         catch (Exception) when (call.Stop.IsCancellationRequested && IfLeft is not null)
         {
-            Report.Note(call.Terminal, $"the cluster goes on with it; {IfLeft}.");
+            Report.Note(call.Terminal, $"the change continues in the cluster; {IfLeft}.");
             throw;
         }
     }
@@ -49,11 +53,11 @@ internal sealed class ComponentFollow(Call call, params IReadOnlyCollection<stri
             }
             catch (RpcException e) when (RetryRule.IsPassing(e, wasReached: true, call.Stop) && !(_now is null && _first.IsOver))
             {
-                // The daemon restarts, or the node changes its session. The stream starts again with all components.
+                // The daemon is restarting or the node is changing its session. The new stream starts with all components again.
             }
             catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
             {
-                throw CliException.Failed("The cluster goes on with it, but its daemon is older than this program and does not say how far it is.", "'pryvd component show' asks for that, --detach does not wait");
+                throw CliException.Failed("The change continues in the cluster, but the daemon is older than this program and cannot report its progress.", "check with 'pryvd component show', or use --detach to skip waiting");
             }
 
             if (_now is not null && await isOver(_now))
@@ -65,7 +69,7 @@ internal sealed class ComponentFollow(Call call, params IReadOnlyCollection<stri
         }
     }
 
-    /// <returns>False when the stream ended before.</returns>
+    /// <returns>False if the stream ended before the condition held.</returns>
     private async Task<bool> Read(Func<IReadOnlyDictionary<string, Component>, Task<bool>> isOver)
     {
         var seen = new SortedDictionary<string, Component>(StringComparer.Ordinal);
@@ -91,7 +95,7 @@ internal sealed class ComponentFollow(Call call, params IReadOnlyCollection<stri
         }
     }
 
-    /// <summary>What was known before a break holds until all is known again.</summary>
+    /// <summary>After a reconnect, the previous state stays in use until the new stream has delivered all components.</summary>
     private void Take(SortedDictionary<string, Component> seen, ComponentNews change)
     {
         if (change.Removed || (names.Count > 0 && !IsOfDeleted && change.Component is { Deleting: true }))

@@ -7,21 +7,32 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>What lies beside a compose file on this machine.</summary>
+/// <summary>Gives the compose importer access to the local files around a compose file.</summary>
 internal static class ComposeFolder
 {
     public const int MaxBytes = 512 * 1024;
 
     private const int AllRights = 0x1FF;
 
-    /// <param name="variable">Value of a variable of the caller's environment.</param>
-    /// <param name="file">The compose file; - for standard input, whose paths begin in the current folder.</param>
+    /// <param name="variable">Looks up a variable in the caller's environment.</param>
+    /// <param name="file">The compose file, or - for standard input, in which case paths are relative to the current
+    /// directory.</param>
     /// <param name="components">The folder for the component files.</param>
-    /// <param name="others">Further compose files that change it; none for those that compose finds by itself.</param>
+    /// <param name="others">Override files, or empty for those that compose finds by default.</param>
     public static ComposeSurroundings Of(Func<string, string?> variable, string file, string components, params IReadOnlyList<string> others)
     {
         var folder = file == "-" ? Directory.GetCurrentDirectory() : Path.GetDirectoryName(Path.GetFullPath(file))!;
-        return new ComposeSurroundings(variable, path => BoundedText.IfReadable(In(path), MaxBytes), path => File.Exists(In(path)) ? true : Directory.Exists(In(path)) ? false : null)
+        bool? IsFile(string path)
+        {
+            if (File.Exists(In(path)))
+            {
+                return true;
+            }
+
+            return Directory.Exists(In(path)) ? false : null;
+        }
+
+        return new ComposeSurroundings(variable, path => BoundedText.IfReadable(In(path), MaxBytes), IsFile)
         {
             Folder = InCompose(folder),
             Zone = TimeZoneInfo.Local.Id,
@@ -37,7 +48,7 @@ internal static class ComposeFolder
         string In(string path) => Path.GetFullPath(path, folder);
     }
 
-    /// <summary>What cannot be looked into is as good as empty for a component file.</summary>
+    /// <summary>Lists the files in a folder recursively. Unreadable folders are treated as empty.</summary>
     private static IReadOnlyList<string> FilesIn(string path, string folder)
     {
         var options = new EnumerationOptions { RecurseSubdirectories = true, IgnoreInaccessible = true, AttributesToSkip = FileAttributes.ReparsePoint };
@@ -45,8 +56,8 @@ internal static class ComposeFolder
             : [.. Directory.EnumerateFiles(folder, "*", options).Take(SpecLimits.Files + 1).Order(StringComparer.Ordinal).Select(file => $"{path.TrimEnd('/')}/{InCompose(Path.GetRelativePath(folder, file))}")];
     }
 
-    /// <summary>A path of this machine as compose files have it, also on Windows.</summary>
-    /// <param name="separator">Of this machine.</param>
+    /// <summary>Converts a local path to the forward slashes that compose files use, also on Windows.</summary>
+    /// <param name="separator">The local directory separator.</param>
     internal static string InCompose(string path, char? separator = null) => path.Replace(separator ?? Path.DirectorySeparatorChar, '/');
 
     private static string? TextOf(string path)
@@ -57,7 +68,7 @@ internal static class ComposeFolder
         }
         catch (CliException)
         {
-            // It is larger, or no text.
+            // The file is too large or is not text.
             return null;
         }
     }

@@ -11,10 +11,10 @@ namespace Pryvd.Cli.Calling;
 /// <summary>The connection to a daemon.</summary>
 internal sealed class Connection : IDisposable
 {
-    // Enough for a page of a thousand large variables. The daemon has its own bounds for what it sends.
+    // Enough for a page of a thousand large variables. The daemon applies its own limits to replies.
     private const int MaxReplyBytes = 64 * 1024 * 1024;
 
-    // sun_path of struct sockaddr_un without its final zero.
+    // The size of sun_path in struct sockaddr_un, without the terminating zero.
     private const int MaxSocketPath = 107;
 
     private readonly GrpcChannel _channel;
@@ -43,24 +43,24 @@ internal sealed class Connection : IDisposable
         _channel = GrpcChannel.ForAddress("http://localhost", options);
     }
 
-    /// <summary>To the daemon of another machine.</summary>
+    /// <summary>Connects to a remote daemon through a socket that ssh forwards.</summary>
     public Connection(SshTunnel tunnel, string host)
         : this(tunnel.Socket) => (_tunnel, Host) = (tunnel, host);
 
-    /// <summary>The same where ssh leads no socket here.</summary>
+    /// <summary>Connects to a remote daemon on platforms where ssh cannot forward a socket.</summary>
     public Connection(SshPipe pipe, string host)
         : this(pipe.Socket, pipe.OpenAsync, GrpcTransport.Over(pipe.OpenAsync)) => (_pipe, Host) = (pipe, host);
 
-    /// <summary>The socket of the daemon, or the one that leads to it.</summary>
+    /// <summary>The daemon's socket, or the local socket that is forwarded to it.</summary>
     public string Socket { get; }
 
-    /// <summary>One more connection to that.</summary>
+    /// <summary>Opens an additional raw connection to the daemon.</summary>
     public Func<CancellationToken, ValueTask<Stream>> OpenAsync { get; }
 
-    /// <summary>The machine of the daemon; null for this one.</summary>
+    /// <summary>The daemon's host, or null for the local machine.</summary>
     public string? Host { get; }
 
-    /// <summary>Whether the ssh that led there has ended.</summary>
+    /// <summary>Whether the ssh process of the tunnel has exited.</summary>
     public bool IsCut => _tunnel?.HasEnded ?? false;
 
     public Cluster.ClusterClient Cluster => new(_channel);
@@ -101,7 +101,7 @@ internal sealed class Connection : IDisposable
 
     public Users.UsersClient Users => new(_channel);
 
-    /// <summary>The error of a connection to the socket itself; null when it succeeds.</summary>
+    /// <summary>Tries to connect to the socket. Returns the error, or null on success.</summary>
     public SocketError? Probe()
     {
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);

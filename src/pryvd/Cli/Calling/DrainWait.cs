@@ -5,37 +5,39 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Waits until all instances that may leave a node have left it and are well where they are now, and shows each one.</summary>
-/// <param name="node">Its name or id.</param>
-/// <param name="before">What it had when that was asked for.</param>
-/// <param name="job">The job that drains it; 0 for none.</param>
-/// <param name="end">Of that job, which alone knows what leaves.</param>
+/// <summary>
+/// Waits until all movable instances have left a node and are healthy on their new nodes, and shows the progress of each.
+/// </summary>
+/// <param name="node">Name or id of the node.</param>
+/// <param name="before">The node's instances when the drain was requested.</param>
+/// <param name="job">Id of the drain job, or 0 for none.</param>
+/// <param name="end">Completes when that job ends. Only the job knows which instances must leave.</param>
 internal sealed class DrainWait(Call call, string node, IReadOnlyList<Instance> before, long job, Task end)
 {
-    /// <summary>What stays where its home is.</summary>
+    /// <summary>The home policy of instances that stay on their node.</summary>
     private const string Stays = "wait";
 
-    /// <summary>An instance that is still there after this may wait for a person.</summary>
+    /// <summary>Instances that remain after this time may be blocked, so the reason is shown.</summary>
     private static readonly TimeSpan Calm = TimeSpan.FromSeconds(3);
 
-    /// <summary>The news of what has left come by another way than those of the job.</summary>
+    /// <summary>Extra wait after the job ends, because instance updates arrive on a different stream than job updates.</summary>
     private static readonly TimeSpan Late = TimeSpan.FromSeconds(1);
 
     private readonly InstanceLines _lines = new(call);
     private readonly WaitNotes _notes = new(call);
 
-    /// <summary>What was on the node at any time, and what has left it.</summary>
+    /// <summary>Ids of all instances that were seen on the node during the wait.</summary>
     private readonly HashSet<string> _were = [.. before.Select(instance => instance.Id)];
     private readonly HashSet<string> _left = new(StringComparer.Ordinal);
     private List<Instance> _there = [];
     private List<Instance> _gone = [];
     private Deadline? _told;
 
-    /// <summary>What has left and is not well yet, a line each.</summary>
+    /// <summary>One line for each instance that has moved but is not healthy yet.</summary>
     public IEnumerable<string> Unwell => _gone.Where(IsUnwell).Select(ComponentText.Line);
 
-    /// <returns>The instances that stay.</returns>
-    /// <exception cref="CliException">The time is over; the message names the instances that are still there.</exception>
+    /// <returns>The instances that stay on the node.</returns>
+    /// <exception cref="CliException">The wait timed out; the message names the remaining instances.</exception>
     public async Task<IReadOnlyList<string>> Run()
     {
         var name = (await call.Read(options => call.Daemon.Nodes.GetNodeAsync(new GetNodeRequest { Node = node, Mode = new ReadMode() }, options))).Node.Name;
@@ -74,5 +76,5 @@ internal sealed class DrainWait(Call call, string node, IReadOnlyList<Instance> 
 
     private CliException TimeIsOver(List<string> leaving) => CliException.Failed(
         $"The node is being drained, but after {DurationText.Of(call.LongTimeout)} it still has {string.Join(", ", leaving.Take(10))}.",
-        $"it goes on by itself; 'pryvd component explain {leaving[0]}' says what it waits for, {(job > 0 ? $"'pryvd job watch {job}' waits on, 'pryvd job cancel {job}' ends it" : "--timeout waits longer, --detach does not wait")}");
+        $"the drain continues; 'pryvd component explain {leaving[0]}' says what it waits for, {(job > 0 ? $"'pryvd job watch {job}' keeps waiting, 'pryvd job cancel {job}' cancels it" : "--timeout waits longer, --detach does not wait")}");
 }

@@ -10,17 +10,17 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Turns an exception into an exit code and a sentence with a way out.</summary>
+/// <summary>Converts an exception to an exit code, a message and a hint.</summary>
 internal static class Failure
 {
-    private const string NoLeaderHint = "see 'pryvd status'; reads answer with --stale";
+    private const string NoLeaderHint = "see 'pryvd status'; reads still work with --stale";
 
-    // The reader of our output has stopped reading, as head does. That is no failure.
+    // EPIPE: the reader of the output has exited, as head does. This is not an error.
     private const int BrokenPipe = 32;
 
     private static readonly TimeSpan _probeTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>From the exception alone.</summary>
+    /// <summary>Converts an exception without contacting the daemon.</summary>
     public static CliException Of(Exception e, bool wasStopped = false) => e switch
     {
         CliException known => known,
@@ -30,10 +30,12 @@ internal static class Failure
         OfflineSnapshotException or StartupException or ResticException or WorkException or GuardException => CliException.Failed(e.Message),
         IOException { HResult: BrokenPipe } => new CliException(ExitCode.Done, ""),
         IOException or UnauthorizedAccessException => CliException.Failed(e.Message),
-        _ => CliException.Failed($"pryvd met a fault of its own ({e.GetType().Name}): {e.Message}", "this is a bug; please report it with the command that you gave").WithCode(ErrorCodes.Internal),
+        _ => CliException.Failed($"Internal error in pryvd ({e.GetType().Name}): {e.Message}", "this is a bug; please report it with the command that you ran").WithCode(ErrorCodes.Internal),
     };
 
-    /// <summary>Also looks at the socket, or asks the daemon, when the status alone does not explain the failure.</summary>
+    /// <summary>
+    /// Converts an exception, probing the socket or querying the daemon if the status code alone does not explain the failure.
+    /// </summary>
     public static async Task<CliException> Explain(Exception e, Connection connection, CancellationToken stop)
     {
         if (stop.IsCancellationRequested || e is not RpcException failure)
@@ -72,10 +74,10 @@ internal static class Failure
         StatusCode.Unavailable => new CliException(ExitCode.NoLeader, e.Status.Detail, NoLeaderHint),
         StatusCode.NotFound => new CliException(ExitCode.NotFound, e.Status.Detail),
         StatusCode.Aborted or StatusCode.AlreadyExists or StatusCode.FailedPrecondition => new CliException(ExitCode.Conflict, e.Status.Detail),
-        StatusCode.Unimplemented when !IsFromGrpcItself(e.Status) => CliException.Failed(e.Status.Detail, "upgrade all nodes, then give the command again"),
+        StatusCode.Unimplemented when !IsFromGrpcItself(e.Status) => CliException.Failed(e.Status.Detail, "upgrade all nodes, then run the command again"),
         StatusCode.Unimplemented => CliException.Failed("The daemon does not know this command; it is older than this program.", "restart it with this version"),
         StatusCode.PermissionDenied => CliException.Failed(e.Status.Detail),
-        StatusCode.DeadlineExceeded => CliException.Failed("There was no answer in time.", "allow more with --timeout"),
+        StatusCode.DeadlineExceeded => CliException.Failed("The request timed out.", "allow more time with --timeout"),
         _ => CliException.Failed(e.Status.Detail is { Length: > 0 } detail ? detail : $"The daemon answered {e.StatusCode}."),
     };
 
@@ -89,20 +91,20 @@ internal static class Failure
     private static CliException DescribeSocket(string socket, SocketError? error) => error switch
     {
         { } when !OperatingSystem.IsLinux() => CliException.Failed(
-            $"No cluster answers at {socket}, and this machine can have no daemon of its own.",
+            $"No cluster answers at {socket}, and this machine cannot run a daemon.",
             "name one with 'pryvd context add prod ssh://root@n1.example', and 'pryvd context use prod'"),
         SocketError.AddressNotAvailable => CliException.Failed(
             $"No daemon runs here: there is no socket at {socket}.",
             $"{Start(socket)}, or name another socket with --socket"),
         SocketError.ConnectionRefused => CliException.Failed(
-            $"No daemon answers at {socket}: the socket is there, but nobody listens; the daemon has stopped or crashed.",
+            $"No daemon answers at {socket}: the socket exists, but nothing is listening; the daemon has stopped or crashed.",
             IsService(socket) ? $"{Start(socket)}, and see why with 'journalctl -u pryvd'" : Start(socket)),
         SocketError.AccessDenied => CliException.Failed(
             $"You may not use the daemon's socket {socket}: permission denied.",
             "use sudo, or join the group with 'sudo usermod -aG pryvd $USER' and log in again"),
         null => CliException.Failed(
             "The connection to the daemon was lost before it answered; the command may or may not have been carried out.",
-            "look with 'pryvd status', then give the command again"),
+            "check 'pryvd status', then run the command again"),
         _ => CliException.Failed($"The socket {socket} cannot be used: {error}.", "name another socket with --socket"),
     };
 
@@ -110,7 +112,7 @@ internal static class Failure
 
     private static bool IsService(string socket) => socket == DaemonOptions.DefaultSocket && Directory.Exists("/run/systemd/system");
 
-    // The time is over. The daemon on this node knows whether the cluster has a leader.
+    // After a timeout, ask the daemon whether the cluster has a leader.
     private static async Task<CliException> OfDeadline(Connection connection, CancellationToken stop)
     {
         try
@@ -118,12 +120,12 @@ internal static class Failure
             var options = new CallOptions(deadline: TimeProvider.System.GetUtcNow().UtcDateTime + _probeTimeout, cancellationToken: stop);
             var status = await connection.Cluster.GetStatusAsync(new StatusRequest(), options);
             return status.Quorum && status.Leader != ""
-                ? CliException.Failed("There was no answer in time, though there is a leader and a quorum.", "allow more with --timeout").WithCode(ErrorCodes.Timeout)
-                : new CliException(ExitCode.NoLeader, "There was no answer in time: this node knows of no leader with a quorum.", NoLeaderHint);
+                ? CliException.Failed("The request timed out, although there is a leader and a quorum.", "allow more with --timeout").WithCode(ErrorCodes.Timeout)
+                : new CliException(ExitCode.NoLeader, "The request timed out: this node knows of no leader with a quorum.", NoLeaderHint);
         }
         catch (RpcException)
         {
-            return CliException.Failed("There was no answer in time; the daemon does not tell its status either.", "see 'journalctl -u pryvd', or allow more with --timeout").WithCode(ErrorCodes.Timeout);
+            return CliException.Failed("The request timed out, and the daemon does not report its status either.", "see 'journalctl -u pryvd', or allow more time with --timeout").WithCode(ErrorCodes.Timeout);
         }
     }
 

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Finds files by a pattern, as a shell does: * and ? stand for anything within a name, and [a-z] for one of these.</summary>
+/// <summary>Finds files by a shell glob. The wildcards *, ? and [a-z] match within one path segment.</summary>
 internal static partial class FilePattern
 {
     private static readonly EnumerationOptions All = new() { IgnoreInaccessible = true, AttributesToSkip = FileAttributes.None };
@@ -41,7 +41,9 @@ internal static partial class FilePattern
 
     private static string Escaped(string set) => set.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("[", "\\[", StringComparison.Ordinal).Replace("^", "\\^", StringComparison.Ordinal);
 
-    /// <summary>A range that ends before it begins is no range.</summary>
+    /// <summary>
+    /// Matches one glob token: a character class or a single character. A malformed class is treated as literal text.
+    /// </summary>
     [GeneratedRegex(@"\[!?(?:(.)-(?!\])(?!\1)[^\]]|[^\]-])+\]|.", RegexOptions.CultureInvariant | RegexOptions.Singleline)]
     private static partial Regex Piece();
 }

@@ -8,22 +8,26 @@ using UpdatePolicy = Pryvd.Model.Components.UpdatePolicy;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Waits until components are as they were applied, with all their instances, and shows each step on the way.</summary>
+/// <summary>Waits until all instances of the applied components are up to date and healthy, and shows the progress.</summary>
 internal sealed class HealthyWait(Call call)
 {
-    /// <summary>Whoever watches wonders by then why it is not over.</summary>
+    /// <summary>Delay before telling the user why the command is still waiting.</summary>
     private static readonly TimeSpan Calm = TimeSpan.FromSeconds(3);
 
-    /// <summary>What halts an update counts when it lasts for so long.</summary>
+    /// <summary>A halted update counts as failed only after it has stayed halted for this long.</summary>
     private static readonly TimeSpan Doubt = TimeSpan.FromSeconds(5);
 
-    /// <summary>Whether a failure or Ctrl-C ends the component, too.</summary>
+    /// <summary>Whether the caller removes the component after a failure or Ctrl-C.</summary>
     public bool IsTakenBack { get; init; }
 
-    /// <summary>For how long all must have been well. Some things a node finds out a moment after it has a new version.</summary>
+    /// <summary>
+    /// How long all instances must stay healthy. A node detects some failures only shortly after it gets a new version.
+    /// </summary>
     public TimeSpan Lasting { get; init; }
 
-    /// <summary>Components that are new. Nothing is replaced, so the cluster does not look whether their first version lasts.</summary>
+    /// <summary>
+    /// Newly created components. The cluster does not verify that a first version stays healthy, so this class does.
+    /// </summary>
     public IReadOnlySet<string> New { get; init; } = new HashSet<string>();
 
     private readonly InstanceLines _lines = new(call);
@@ -36,12 +40,13 @@ internal sealed class HealthyWait(Call call)
     private Deadline? _well;
     private Deadline? _trial;
 
-    /// <summary>Updates that wait for a person, by component: what to do.</summary>
+    /// <summary>Advice for each component whose update waits for the operator.</summary>
     public SortedDictionary<string, string> Held { get; } = new(StringComparer.Ordinal);
 
-    /// <param name="versions">By component; 0 for whichever it has.</param>
-    /// <returns>The components as they were found in the end.</returns>
-    /// <exception cref="CliException">The time is over, the update is halted or failed, or a newer version took its place; the message names what is missing.</exception>
+    /// <param name="versions">The expected version of each component, or 0 for any.</param>
+    /// <returns>The final state of the components.</returns>
+    /// <exception cref="CliException">The wait timed out, the update halted or failed, or a newer version replaced it; the
+    /// message names what is missing.</exception>
     public async Task<IReadOnlyList<Component>> Run(IReadOnlyDictionary<string, long> versions)
     {
         if (versions.Count == 0)
@@ -50,7 +55,7 @@ internal sealed class HealthyWait(Call call)
         }
 
         var (found, first) = (new List<Component>(), versions.Keys.First());
-        var follow = new ComponentFollow(call, [.. versions.Keys]) { IfLeft = IsTakenBack ? null : $"'pryvd component show {first}' shows how far it is, 'pryvd component pause {first}' holds it" };
+        var follow = new ComponentFollow(call, [.. versions.Keys]) { IfLeft = IsTakenBack ? null : $"'pryvd component show {first}' shows the progress, 'pryvd component pause {first}' pauses the update" };
         await follow.Until(now =>
         {
             found = [.. versions.Select(asked => Find(now, asked.Key, asked.Value))];
@@ -59,14 +64,28 @@ internal sealed class HealthyWait(Call call)
         return found;
     }
 
-    private static Component Find(IReadOnlyDictionary<string, Component> now, string name, long version) =>
-        now.GetValueOrDefault(name) is not { } found ? throw new CliException(ExitCode.NotFound, $"Component {name} was deleted before all of it was healthy.")
-        : version == 0 || found.Version == version ? found
-        : found.Update is { Failed: > 0 } update && update.Failed == version ? throw CliException.Failed(
-            $"Version {version} of {name} failed, and the version before came back by itself: {Sentence.Of(update.Reason)} Instances that did not have it yet were not touched.",
-            $"'pryvd component history {name}' shows it, 'pryvd logs {name}' what its instances wrote; then apply a corrected file")
-        : throw new CliException(
+    private static Component Find(IReadOnlyDictionary<string, Component> now, string name, long version)
+    {
+        if (now.GetValueOrDefault(name) is not { } found)
+        {
+            throw new CliException(ExitCode.NotFound, $"Component {name} was deleted before all of it was healthy.");
+        }
+
+        if (version == 0 || found.Version == version)
+        {
+            return found;
+        }
+
+        if (found.Update is { Failed: > 0 } update && update.Failed == version)
+        {
+            throw CliException.Failed(
+                $"Version {version} of {name} failed and was rolled back automatically: {Sentence.Of(update.Reason)} Instances that did not have it yet were not touched.",
+                $"'pryvd component history {name}' shows the versions, 'pryvd logs {name}' the output of the instances; then apply a corrected file");
+        }
+
+        throw new CliException(
             ExitCode.Conflict, $"Version {version} of {name} was replaced by version {found.Version} before all of it was healthy.", $"'pryvd component show {name}' shows what runs now");
+    }
 
     private bool IsToRun(Component component)
     {
@@ -96,7 +115,10 @@ internal sealed class HealthyWait(Call call)
         return false;
     }
 
-    /// <summary>Many instances take long one after the other. Unless somebody says how long it may take, each has its time.</summary>
+    /// <summary>
+    /// Restarts the default timeout whenever another instance becomes ready, because a rolling update of many instances takes
+    /// long. An explicit timeout is not extended.
+    /// </summary>
     private void GiveTime(int missing)
     {
         if (missing < _fewest)
@@ -109,7 +131,7 @@ internal sealed class HealthyWait(Call call)
         ? TimeSpan.FromMilliseconds((int?)JsonNode.Parse(component.SpecJson)?["update"]?["healthy_for_ms"] ?? UpdatePolicy.Default.HealthyForMs)
         : TimeSpan.Zero;
 
-    /// <summary>Whether an update is still under way.</summary>
+    /// <summary>Returns whether an update is still in progress.</summary>
     private bool GoesOn(List<Component> components)
     {
         var updates = components.Where(component => component.Update is not null).ToLookup(component => component.Update.State);
@@ -124,40 +146,40 @@ internal sealed class HealthyWait(Call call)
         _halted = halted is null ? null : _halted ?? Deadline.In(Doubt);
         return _halted is { IsOver: true }
             ? throw CliException.Failed(
-                $"The change is made, but its update is halted: {Sentence.Of(halted!)} The other instances run on as they were.",
+                $"The change is made, but its update is halted: {Sentence.Of(halted!)} The other instances keep running unchanged.",
                 $"'pryvd component explain {halted!.Split(' ')[0]}' says why and shows its last output; then apply a corrected file")
             : halted is not null || updates["updating"].Concat(updates["rolling_back"]).Any();
     }
 
-    /// <summary>All are healthy, and it is still to be seen whether that lasts.</summary>
+    /// <summary>Tells the user that all instances are healthy and that the command is waiting to confirm this.</summary>
     private void TellTrial(bool isTrial)
     {
         _trial = isTrial ? _trial ?? Deadline.In(Calm) : null;
         if (_trial is { IsOver: true } && _told.Add(""))
         {
             _lines.Leave();
-            Report.Note(call.Terminal, "all instances are healthy; this ends when that has lasted for a while.");
+            Report.Note(call.Terminal, "all instances are healthy; waiting to confirm that they stay healthy.");
         }
     }
 
-    /// <summary>Whatever is missing has needed a person for a while.</summary>
+    /// <summary>Throws if all remaining instances have been blocked for a while and need an operator.</summary>
     private void ThrowIfStuck(List<Instance> missing)
     {
         _stuck.Look(missing);
         if (missing.Count > 0 && missing.TrueForAll(instance => _stuck.Has(instance) || _standing.Why(instance) is not null))
         {
             throw missing.Find(instance => _standing.Why(instance) is not null) is { } standing ? CliException.Failed(
-                $"{Made}not all gets healthy: {Names(missing)}.", $"the cluster goes on with it as soon as it can; 'pryvd component explain {standing.Id}' shows every node") : CliException.Failed(
-                $"{Made}not all gets healthy: {Names(missing)}.",
-                $"'pryvd component explain {missing[0].Id}' says why and shows its last output; {(missing.Exists(instance => instance.State == ComponentText.GaveUp) ? "'pryvd component restart' lets it try again" : "it is tried again meanwhile")}");
+                $"{Made}some instances do not become healthy: {Names(missing)}.", $"the cluster continues as soon as it can; 'pryvd component explain {standing.Id}' shows every node") : CliException.Failed(
+                $"{Made}some instances do not become healthy: {Names(missing)}.",
+                $"'pryvd component explain {missing[0].Id}' says why and shows its last output; {(missing.Exists(instance => instance.State == ComponentText.GaveUp) ? "'pryvd component restart' lets it try again" : "the cluster keeps retrying")}");
         }
     }
 
-    private string Made => IsTakenBack ? "It did not go well: " : "The change is made, but ";
+    private string Made => IsTakenBack ? "The change failed: " : "The change is made, but ";
 
     private CliException TimeIsOver(List<Component> components, List<Instance> missing) => CliException.Failed(
-        $"{Made}{(call.Timeout is { } timeout ? $"after {DurationText.Of(timeout)}" : $"nothing has got further for {DurationText.Of(Call.DefaultLongTimeout)}, and")} not all is healthy: {(missing.Count > 0 ? Names(missing) : $"the update of {components[0].Name} has not ended")}.",
-        $"it goes on by itself; 'pryvd component explain {(missing.Count > 0 ? missing[0].Id : $"{components[0].Name}/0")}' says what it waits for, --timeout waits longer, --detach does not wait");
+        $"{Made}{(call.Timeout is { } timeout ? $"after {DurationText.Of(timeout)}" : $"there was no progress for {DurationText.Of(Call.DefaultLongTimeout)}, and")} not all instances are healthy: {(missing.Count > 0 ? Names(missing) : $"the update of {components[0].Name} has not finished")}.",
+        $"the cluster keeps trying; 'pryvd component explain {(missing.Count > 0 ? missing[0].Id : $"{components[0].Name}/0")}' says what it waits for, --timeout waits longer, --detach does not wait");
 
     private string Names(List<Instance> missing) => string.Join("; ", missing.Take(10).Select(instance => $"{ComponentText.Missing(instance)}{(_standing.Why(instance) is { } why ? $": {why}" : "")}"));
 }

@@ -7,26 +7,28 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Prints the output of one instance, or of all instances of a component with the instance's name before each line.</summary>
+/// <summary>
+/// Prints the output of one instance, or of all instances of a component with the instance's name before each line.
+/// </summary>
 /// <param name="request">Names an instance or a component.</param>
-/// <param name="hasTimes">Whether each line begins with its time.</param>
-/// <param name="newest">Leaves out lines that are older than this; null for none.</param>
+/// <param name="hasTimes">Whether each line begins with its timestamp.</param>
+/// <param name="newest">Skips lines older than this; null for no limit.</param>
 internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool hasTimes, TimeSpan? newest)
 {
-    /// <summary>Of lines that pryvd says about the output.</summary>
+    /// <summary>The stream name of the lines that pryvd itself inserts into the output.</summary>
     public const string OwnStream = "pryvd";
 
-    /// <summary>Of all instances of a component, only this part; empty for all.</summary>
+    /// <summary>Restricts the output of a component to this part. Empty for all parts.</summary>
     public string Part { get; init; } = "";
 
-    /// <summary>Leaves out lines that are newer.</summary>
+    /// <summary>Skips lines after this time.</summary>
     public long UntilMs { get; init; } = long.MaxValue;
 
     private readonly long _sinceMs = newest is { } age ? (call.Terminal.Clock.GetUtcNow() - age).ToUnixTimeMilliseconds() : 0;
     private readonly Lock _turn = new();
     private bool _isPartial;
 
-    /// <summary>Of all its parts, if it has some and none is named.</summary>
+    /// <summary>Prints an instance's output, merging all its parts unless one is named.</summary>
     public async Task OfInstance()
     {
         var sources = await SourcesAsync();
@@ -59,16 +61,19 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         }
         catch (RpcException unknown) when (unknown.StatusCode == StatusCode.NotFound)
         {
-            // Reading its output says what is wrong.
+            // The following attempt to read the output reports the error.
             return [];
         }
     }
 
-    /// <summary>What has an output of its own: the parts, or the instance.</summary>
+    /// <summary>Returns the output sources of an instance: its parts, or the instance itself.</summary>
     private IReadOnlyList<string> SourcesOf(Instance instance) =>
         instance.Parts.Count == 0 && Part.Length == 0 ? [instance.Id] : [.. instance.Parts.Where(part => Part.Length == 0 || part == Part).Select(part => $"{instance.Id}/{part}")];
 
-    /// <summary>Prints what is kept of all instances in the order of its times. When following, prints it as it comes, new instances included.</summary>
+    /// <summary>
+    /// Prints the stored output of all instances in time order. In follow mode, prints lines as they arrive, including those of
+    /// new instances.
+    /// </summary>
     public async Task OfComponent()
     {
         var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = request.Instance }, options));
@@ -97,7 +102,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
     {
         if (_isPartial)
         {
-            throw CliException.Failed($"The output of {request.Instance} is not whole.");
+            throw CliException.Failed($"The output of {request.Instance} is incomplete.");
         }
     }
 
@@ -122,7 +127,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
             instances.ToList().ForEach(lines => lines.Dispose());
         }
 
-        // Lines without a time stay behind the one before them.
+        // A line without a timestamp stays directly after the previous line.
         async Task Advance(int instance, long before)
         {
             try
@@ -139,7 +144,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         }
     }
 
-    /// <summary>The output of one of several cannot be had; the others go on.</summary>
+    /// <summary>Reports that one source is unavailable. The other sources continue.</summary>
     private void Missing(RpcException failure)
     {
         _isPartial = true;
@@ -164,7 +169,7 @@ internal sealed class InstanceOutput(Call call, ReadLogsRequest request, bool ha
         await await Task.WhenAny(watch, failed.Task);
         await Task.WhenAll(followed.Values);
 
-        // A failure of one instance, such as a reader of our output that is gone, ends all.
+        // A failure in one task, such as a closed output pipe, ends the whole command.
         async Task FollowAsync(string id)
         {
             try

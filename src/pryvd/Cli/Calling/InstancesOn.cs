@@ -2,11 +2,10 @@ using Pryv.V1;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>What runs on a node, from the copy of the state of the node that is asked, which answers without a leader.</summary>
+/// <summary>Lists the instances on a node. Uses stale reads, so it works without a leader.</summary>
 internal static class InstancesOn
 {
-    /// <param name="call">The command that asks.</param>
-    /// <param name="node">Name or id.</param>
+    /// <param name="node">Name or id of the node.</param>
     /// <exception cref="Grpc.Core.RpcException">The state cannot be read.</exception>
     public static async Task<IReadOnlyList<Instance>> Node(Call call, string node)
     {

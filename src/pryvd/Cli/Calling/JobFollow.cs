@@ -5,18 +5,18 @@ using Pryvd.Cli.Printing;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Shows a job as it goes on, with what its commands write, until it ends or needs a person.</summary>
-/// <param name="isQuiet">Whether nothing is shown.</param>
+/// <summary>Shows a job's progress and command output until the job ends or needs an operator.</summary>
+/// <param name="isQuiet">Suppresses all output.</param>
 internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
 {
     private readonly WatchJobRequest _next = new() { Id = id };
     private string _said = "";
     private Job? _job;
 
-    /// <summary>A step with which it is done for whoever follows; the rest goes on by itself.</summary>
+    /// <summary>The step at which to stop following. The rest of the job continues in the background.</summary>
     public string? Until { get; init; }
 
-    /// <returns>The job at its end, when it has halted, or when it has come to <see cref="Until"/>.</returns>
+    /// <returns>The job when it has ended, halted or reached <see cref="Until"/>.</returns>
     public async Task<Job> Run()
     {
         for (var attempt = 0; ; attempt++)
@@ -41,18 +41,18 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
             }
             catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded && _job is not null)
             {
-                throw CliException.Failed($"Job {id} is still under way: {JobText.Standing(_job)}", $"it goes on by itself; 'pryvd job watch {id}' follows it");
+                throw CliException.Failed($"Job {id} is still under way: {JobText.Standing(_job)}", $"the job continues; 'pryvd job watch {id}' follows it");
             }
             catch (RpcException e) when (RetryRule.IsPassing(e, wasReached: _job is not null, call.Stop))
             {
-                // The daemon restarts; the job goes on meanwhile.
+                // The daemon is restarting; the job is not affected.
             }
 
             await Task.Delay(RetryPause.Delay(attempt, Random.Shared.NextDouble()), call.Terminal.Clock, call.Stop);
         }
     }
 
-    /// <summary>Follows it to its end and answers as a command does that did the work itself.</summary>
+    /// <summary>Follows the job to its end and returns an exit code that reflects the outcome.</summary>
     public async Task<int> RunToEnd()
     {
         var job = await RunOrLeave();
@@ -60,7 +60,7 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
         {
             "done" => ExitCode.Done,
             "running" when job.Step == Until => ExitCode.Done,
-            "halted" => throw CliException.Failed($"Job {job.Id} has halted: {job.Message}", $"'pryvd job approve {job.Id}' tries the step again, 'pryvd job cancel {job.Id}' takes back what can be taken back"),
+            "halted" => throw CliException.Failed($"Job {job.Id} has halted: {job.Message}", $"'pryvd job approve {job.Id}' retries the step, 'pryvd job cancel {job.Id}' rolls back as far as possible"),
             _ => throw CliException.Failed($"Job {job.Id} is {job.State}: {job.Message}"),
         };
     }
@@ -74,12 +74,12 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
         }
         catch (Exception) when (call.Stop.IsCancellationRequested)
         {
-            Report.Note(call.Terminal, $"job {id} goes on; 'pryvd job watch {id}' follows it, 'pryvd job cancel {id}' ends it.");
+            Report.Note(call.Terminal, $"job {id} continues; 'pryvd job watch {id}' follows it, 'pryvd job cancel {id}' cancels it.");
             throw;
         }
     }
 
-    /// <summary>Prints what is kept on one node of the job's output.</summary>
+    /// <summary>Prints the job output that is stored on one node.</summary>
     public async Task Output(string node)
     {
         using var stream = call.Daemon.Jobs.WatchJob(new WatchJobRequest { Id = id, OnlyNode = node }, call.StreamOptions(call.Timeout));
@@ -109,7 +109,7 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
         }
     }
 
-    /// <summary>One command of a job after another is no restart of anything.</summary>
+    /// <summary>Omits restart markers, because the successive commands of a job are not restarts.</summary>
     private void Print(JobOutput output)
     {
         foreach (var line in isQuiet ? [] : output.Lines.Lines.Where(line => !LastOutput.IsStart(line)))
@@ -119,5 +119,5 @@ internal sealed class JobFollow(Call call, long id, bool isQuiet = false)
         }
     }
 
-    private static string Approval(Job job) => job.State == "waiting" ? $"; 'pryvd job approve {job.Id}' lets it go on" : "";
+    private static string Approval(Job job) => job.State == "waiting" ? $"; 'pryvd job approve {job.Id}' resumes it" : "";
 }

@@ -4,16 +4,15 @@ using Pryvd.Cli.Printing;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>What comes after a request that started a job: it is followed, or only named.</summary>
+/// <summary>Follows a job that a request has just started, or only prints its id.</summary>
 internal static class JobStart
 {
-    public static Option<bool> Detach() => new("--detach") { Description = "Do not follow the job, which goes on either way" };
+    public static Option<bool> Detach() => new("--detach") { Description = "Do not wait for the job; it continues in the background" };
 
-    /// <param name="call">The command.</param>
-    /// <param name="reply">It has the job's number in place of a version.</param>
-    /// <param name="detach">Whether to return at once.</param>
-    /// <param name="does">What the job does, for people.</param>
-    /// <param name="until">The step with which it is done for whoever follows; null for its end.</param>
+    /// <param name="reply">Carries the job id in place of a version.</param>
+    /// <param name="detach">Whether to return immediately.</param>
+    /// <param name="does">Describes what the job does.</param>
+    /// <param name="until">The step at which to stop following, or null to follow to the end.</param>
     public static async Task<int> FollowAsync(Call call, WriteReply reply, bool detach, string does, string? until = null)
     {
         var job = reply.Versions[0];
@@ -24,7 +23,7 @@ internal static class JobStart
 
         var json = Shapes.Write(reply);
         json["job"] = job;
-        call.Output.Print(json, $"job {job} {does}; 'pryvd job watch {job}' follows it, 'pryvd job cancel {job}' ends it.");
+        call.Output.Print(json, $"job {job} {does}; 'pryvd job watch {job}' follows it, 'pryvd job cancel {job}' cancels it.");
         return ExitCode.Done;
     }
 }

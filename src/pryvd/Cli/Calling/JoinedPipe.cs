@@ -3,7 +3,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>The standard streams of a process whose parent gave it pipes or sockets that do not block, as rsync does.</summary>
+/// <summary>Opens the standard streams when the parent process supplies non-blocking pipes or sockets, as rsync does.</summary>
 internal static class JoinedPipe
 {
     private const int StandardInput = 0;
@@ -13,7 +13,7 @@ internal static class JoinedPipe
 
     public static Stream Output(Stream other) => Open(PipeDirection.Out, StandardOutput) ?? other;
 
-    /// <summary>Null for a file or a terminal, and on Windows, which has no such numbers.</summary>
+    /// <summary>Returns null for a file or terminal, and on Windows, which has no file descriptors.</summary>
     private static AnonymousPipeClientStream? Open(PipeDirection direction, int descriptor)
     {
         if (OperatingSystem.IsWindows())

@@ -7,9 +7,11 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>What the cluster has of the component that a compose project became before: its folders and secrets keep their names.</summary>
-/// <param name="Vars">Those of the component alone, with their values.</param>
-/// <param name="Versions">Those that a rollback can bring back, and the present one, which comes first.</param>
+/// <summary>
+/// The component that an earlier import of a compose project created. It is needed so that folders and secrets keep their names.
+/// </summary>
+/// <param name="Vars">The component's own variables, with their values.</param>
+/// <param name="Versions">The current version first, then those that a rollback can restore.</param>
 internal sealed record KnownProject(IReadOnlyList<Var> Vars, IReadOnlyList<ComponentSpec> Versions)
 {
     public static readonly KnownProject None = new([], []);
@@ -17,7 +19,10 @@ internal sealed record KnownProject(IReadOnlyList<Var> Vars, IReadOnlyList<Compo
     /// <param name="component">Name of the project.</param>
     public static async Task<KnownProject> OfAsync(Call call, string component) => new(await VarsAsync(call, component), await VersionsAsync(call, component));
 
-    /// <summary>The same for who may have no cluster yet, or be elsewhere, with a note where a folder may have another name there.</summary>
+    /// <summary>
+    /// Loads the project if a cluster is reachable. Otherwise returns <see cref="None"/>, and warns if a folder might have a
+    /// different name in the cluster.
+    /// </summary>
     public static async Task<KnownProject> IfReachableAsync(Call call, ImportedProject project)
     {
         try
@@ -31,10 +36,10 @@ internal sealed record KnownProject(IReadOnlyList<Var> Vars, IReadOnlyList<Compo
         {
         }
 
-        // Until 0.4 a folder was called like the last name of its path.
+        // Before 0.4, a folder was named after the last segment of its path.
         if (project.Folders.FirstOrDefault(folder => folder.IsPath && Path.GetFileName(folder.Source) != folder.Home) is { } folder)
         {
-            Report.Note(call.Terminal, $"no cluster was asked. If {project.Name} runs in one already, compare names of folders such as {folder.Home} with 'pryvd component show {project.Name} -o json' before you apply this: under another name a folder begins empty.");
+            Report.Note(call.Terminal, $"no cluster was contacted. If {project.Name} already runs in one, compare folder names such as {folder.Home} with 'pryvd component show {project.Name} -o json' before you apply this: a folder with a different name starts empty.");
         }
 
         return None;
@@ -55,10 +60,10 @@ internal sealed record KnownProject(IReadOnlyList<Var> Vars, IReadOnlyList<Compo
     public ComposeSurroundings Beside(ComposeSurroundings around) =>
         around with { Kept = Vars.ToDictionary(item => item.Key, item => JsonText.Bare(item.Json), StringComparer.Ordinal), Versions = Versions };
 
-    /// <summary>Whether the cluster has it already, and shows it to nobody.</summary>
+    /// <summary>Returns whether the cluster already stores this value as a secret.</summary>
     public bool HasSecret(string key, string value) => Vars.Any(item => item.Key == key && item.Secret && JsonText.Bare(item.Json) == value);
 
-    /// <summary>Nothing for who may not see secrets, and so may not apply anything.</summary>
+    /// <summary>Returns nothing if the user may not read secrets. Such a user cannot apply anything either.</summary>
     private static async Task<IReadOnlyList<Var>> VarsAsync(Call call, string component)
     {
         try

@@ -8,7 +8,8 @@ using Pryvd.Model;
 namespace Pryvd.Cli.Calling;
 
 /// <summary>
-/// What an instance that is not well wrote last: an exit code alone says little. It is for people; a script that wants output reads the logs.
+/// Shows the last output of an unhealthy instance, because an exit code alone explains little. Not shown in JSON mode; scripts
+/// should read the logs.
 /// </summary>
 internal static class LastOutput
 {
@@ -18,7 +19,7 @@ internal static class LastOutput
     private static readonly ByteString _silent = ByteString.CopyFromUtf8($"{InstanceLog.StartsAgain}, and has written nothing since");
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
-    /// <summary>Prints nothing for one that is well, or has not run.</summary>
+    /// <summary>Prints nothing for an instance that is healthy or has not run.</summary>
     public static async Task Print(Call call, Instance? instance)
     {
         if (instance is not null && (ComponentText.HasEnded(instance) || instance.State is Starting or "unhealthy"))
@@ -27,7 +28,7 @@ internal static class LastOutput
         }
     }
 
-    /// <summary>Of its last run, however it ended.</summary>
+    /// <summary>Prints the output of the instance's last run, however that run ended.</summary>
     public static async Task Show(Call call, Instance instance)
     {
         if (call.Output.IsJson)
@@ -49,7 +50,9 @@ internal static class LastOutput
         }
     }
 
-    /// <summary>The detail of an instance begins its clauses with the parts that are not well. The others have nothing to do with it.</summary>
+    /// <summary>
+    /// Returns the sources to show: only the unhealthy parts, whose names start the clauses of the instance's detail.
+    /// </summary>
     private static IEnumerable<string> Sources(Instance instance)
     {
         var unwell = instance.Parts.Where(part => instance.Detail.Split("; ").Any(clause => clause.StartsWith($"{part}: ", StringComparison.Ordinal) || clause.StartsWith($"{part} is ", StringComparison.Ordinal))).ToList();
@@ -60,7 +63,7 @@ internal static class LastOutput
     {
         var lines = await Read(call, instance, source);
 
-        // Of several parts, those that have written nothing have nothing to say.
+        // Skip parts that have written nothing.
         if (lines.Count > 0 && (instance.Parts.Count == 0 || !lines.TrueForAll(line => line.StartsWith($"[{InstanceOutput.OwnStream}:", StringComparison.Ordinal))))
         {
             call.Terminal.Out.WriteLine($"last output of {source}; 'pryvd logs {source}' shows more:");
@@ -78,19 +81,22 @@ internal static class LastOutput
             lines.RemoveRange(0, Math.Max(0, lines.Count - MostLines));
         }
 
-        // One that starts again between two crashes has not said yet what it crashes of; the run before has.
+        // An instance that is restarting in a crash loop has not logged the cause yet, so the previous run is included.
         var current = instance.State == Starting ? lines.FindLastIndex(IsStart) : -1;
         return [.. (current < 0 ? OfLastRun(lines) : OfLastRun(lines[..current]).Concat(lines[current..])).Select(Text)];
     }
 
-    /// <summary>What former runs wrote may have another cause. Before a run that has written nothing stands what the one before it wrote.</summary>
+    /// <summary>
+    /// Returns only the last run's lines, because earlier runs may have failed for other reasons. If the last run wrote nothing,
+    /// the run before it is included.
+    /// </summary>
     private static IEnumerable<LogLine> OfLastRun(List<LogLine> lines)
     {
         var written = lines[..(lines.FindLastIndex(line => !IsStart(line)) + 1)];
         return written.Skip(written.FindLastIndex(IsStart) + 1).Concat(lines.Skip(written.Count).TakeLast(1).Select(start => new LogLine(start) { Text = _silent }));
     }
 
-    /// <summary>Whether a line only says that a program began.</summary>
+    /// <summary>Returns whether a line is only the marker for a process start.</summary>
     public static bool IsStart(LogLine line) => line.Stream == InstanceOutput.OwnStream && line.Text.ToStringUtf8() == InstanceLog.StartsAgain;
 
     private static string Text(LogLine line)

@@ -6,7 +6,7 @@ using Pryvd.Cli.Printing;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Prints collected lines: what a program wrote as it wrote it, and what a daemon said as its message.</summary>
+/// <summary>Prints collected log lines: instance output unchanged, and daemon log entries as their message text.</summary>
 internal sealed class LogSearching(Call call)
 {
     public async Task RunAsync(FindLogsRequest request)
@@ -52,7 +52,7 @@ internal sealed class LogSearching(Call call)
         call.Output.Line(() => whole, $"{time}  {line.Node}  {line.Category}  ", Encoding.UTF8.GetBytes(message));
     }
 
-    /// <summary>An entry that was cut off is shown as it is.</summary>
+    /// <summary>Parses a daemon log entry. A truncated entry is shown as raw text.</summary>
     private static JsonObject EntryOf(string text)
     {
         try

@@ -8,18 +8,20 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Brings back all instances whose data is lost, at the same time on all nodes. What goes wrong with one keeps no other from it.</summary>
+/// <summary>
+/// Restores all instances that lost their data, in parallel on all nodes. A failure of one instance does not affect the others.
+/// </summary>
 internal sealed class LostInstances(Call call)
 {
     private const string Lost = "data_lost";
 
     private readonly List<string> _failures = [];
 
-    /// <param name="choose">The backup of an instance.</param>
-    /// <param name="to">Name of the node that gets them; empty to leave that to the cluster.</param>
-    /// <param name="yes">Whether nobody is asked.</param>
-    /// <param name="cause">Why, for the jobs.</param>
-    /// <param name="detach">Whether to return at once.</param>
+    /// <param name="choose">Selects the backup for an instance.</param>
+    /// <param name="to">Name of the target node, or empty to let the cluster choose.</param>
+    /// <param name="yes">Skips the confirmation.</param>
+    /// <param name="cause">The reason recorded in the jobs.</param>
+    /// <param name="detach">Whether to return without waiting.</param>
     /// <returns>The exit code.</returns>
     public async Task<int> RestoreAsync(Func<string, SavedCopy> choose, string to, bool yes, string cause, bool detach)
     {
@@ -27,7 +29,7 @@ internal sealed class LostInstances(Call call)
 
         var all = components.Components.SelectMany(component => component.Instances).Where(IsLost).ToLookup(instance => NewerOf(call, instance) is not null);
         var lost = all[false].Select(SubjectOf).ToList();
-        _failures.AddRange(all[true].Select(instance => $"{instance.Id} gets no backup, because there is something newer: {NewerOf(call, instance)}."));
+        _failures.AddRange(all[true].Select(instance => $"{instance.Id} is not restored from a backup, because newer data exists: {NewerOf(call, instance)}."));
         var copies = new List<SavedCopy>();
         foreach (var instance in lost)
         {
@@ -58,19 +60,22 @@ internal sealed class LostInstances(Call call)
         }
         catch (Exception) when (call.Stop.IsCancellationRequested && jobs.Count > 1)
         {
-            Report.Note(call.Terminal, "so do those of the other instances; 'pryvd job list' shows them.");
+            Report.Note(call.Terminal, "the jobs of the other instances continue too; 'pryvd job list' shows them.");
             throw;
         }
 
         if (lost.Count + _failures.Count == 0 || detach)
         {
-            call.Output.Print(new JsonObject { ["jobs"] = JsonText.Array(jobs, job => JsonValue.Create(job)) }, lost.Count + _failures.Count == 0 ? "No instance has lost its data." : $"Jobs {string.Join(", ", jobs)} restore them; 'pryvd job list' shows how far they are.");
+            call.Output.Print(new JsonObject { ["jobs"] = JsonText.Array(jobs, job => JsonValue.Create(job)) }, lost.Count + _failures.Count == 0 ? "No instance has lost its data." : $"Jobs {string.Join(", ", jobs)} restore them; 'pryvd job list' shows the progress.");
         }
 
-        return _failures.Count == 0 ? ExitCode.Done : throw CliException.Failed(string.Join(" ", _failures), "'pryvd component explain INSTANCE' names what else brings it back");
+        return _failures.Count == 0 ? ExitCode.Done : throw CliException.Failed(string.Join(" ", _failures), "'pryvd component explain INSTANCE' shows other ways to recover it");
     }
 
-    /// <summary>Whether an instance has lost its data and a word names a node that can get it. A folder may be called as a node, and then belongs to every other instance.</summary>
+    /// <summary>
+    /// Returns whether a restore target means a node. That is the case only if the instance has lost its data and such a node
+    /// exists; otherwise the target is a folder, even if a node has the same name.
+    /// </summary>
     public static async Task<bool> GoesTo(Call call, string subject, string node)
     {
         if (!InstanceId.TryParse(subject, out var id) || node.Contains('/'))
@@ -89,33 +94,55 @@ internal sealed class LostInstances(Call call)
             return true;
         }
 
-        Report.Note(call.Terminal, $"{node} is a folder here and no node, because {subject} has its data; 'pryvd component move {subject} --to {node}' brings it to the node.");
+        Report.Note(call.Terminal, $"{node} is treated as a folder, not a node, because {subject} still has its data; 'pryvd component move {subject} --to {node}' moves it to the node.");
         return false;
     }
 
-    /// <summary>What becomes of all that an instance wrote after a backup which takes the place of its data, for the question before that.</summary>
+    /// <summary>
+    /// Describes, for the confirmation prompt, what happens to the data that an instance wrote after the backup being restored.
+    /// </summary>
     public static async Task<string> WrittenSince(Call call, string subject) => await Find(call, subject) is not { } lost ? "What it wrote since is kept aside for a day."
-        : $"What it wrote since is lost{(NewerOf(call, lost) is { } newer ? $", though there is something newer: {newer}" : "")}.";
+        : $"What it wrote since is lost{(NewerOf(call, lost) is { } newer ? $", although newer data exists: {newer}" : "")}.";
 
-    /// <summary>What an instance that has lost its data can have in place of an empty folder; null for nothing that is known.</summary>
+    /// <summary>
+    /// Describes how an instance that lost its data could recover instead of starting empty. Returns null if no option is known.
+    /// </summary>
     public static async Task<string?> Left(Call call, string subject) => await Find(call, subject) is not { } lost ? null
-        : NewerOf(call, lost) ?? (lost.SavedMs > 0 ? $"'pryvd backup restore {subject}' brings its backup of {call.Output.Time(lost.SavedMs)}" : null);
+        : NewerOf(call, lost) ?? (lost.SavedMs > 0 ? $"'pryvd backup restore {subject}' restores its backup of {call.Output.Time(lost.SavedMs)}" : null);
 
     private static async Task<Instance?> Find(Call call, string subject) =>
         (await Pages.All(call, new ListComponentsRequest())).Components.SelectMany(component => component.Instances).FirstOrDefault(instance => IsLost(instance) && SubjectOf(instance) == subject);
 
-    /// <summary>A follower gets its data from its primary, which must not go back for that.</summary>
+    /// <summary>
+    /// Followers are excluded. They copy their data from the primary, which must not be rolled back for their sake.
+    /// </summary>
     private static bool IsLost(Instance instance) => instance is { State: Lost, Role: not "follower" };
 
-    /// <summary>Where there is data of an instance that is newer than its last backup; null for nowhere. A standby is gone soon after the instance has gone on with other data.</summary>
-    private static string? NewerOf(Call call, Instance instance) => LostHome.HasNewer(instance.Detail) ? instance.Detail
-        : instance.Standby is { } standby && standby.MomentMs > instance.SavedMs
-            ? $"'pryvd component failover {instance.Id}' lets it go on with its standby on node {standby.Node}, of {call.Output.Time(standby.MomentMs)}"
-        : instance.DiskMs > instance.SavedMs
-            ? $"node {instance.Node} came back with a disk of {call.Output.Time(instance.DiskMs)}, and the last backup is {(instance.SavedMs > 0 ? $"of {call.Output.Time(instance.SavedMs)}" : "not known")}; 'pryvd component explain {instance.Id}' says how it goes on with what is there"
-        : null;
+    /// <summary>
+    /// Describes data of the instance that is newer than its last backup, or returns null if there is none. This matters because
+    /// a standby is discarded soon after the instance continues with other data.
+    /// </summary>
+    private static string? NewerOf(Call call, Instance instance)
+    {
+        if (LostHome.HasNewer(instance.Detail))
+        {
+            return instance.Detail;
+        }
 
-    /// <summary>The name that all copies of an instance have in backups.</summary>
+        if (instance.Standby is { } standby && standby.MomentMs > instance.SavedMs)
+        {
+            return $"'pryvd component failover {instance.Id}' fails over to its standby on node {standby.Node}, from {call.Output.Time(standby.MomentMs)}";
+        }
+
+        if (instance.DiskMs > instance.SavedMs)
+        {
+            return $"node {instance.Node} came back with a disk from {call.Output.Time(instance.DiskMs)}, and the last backup is {(instance.SavedMs > 0 ? $"from {call.Output.Time(instance.SavedMs)}" : "not known")}; 'pryvd component explain {instance.Id}' shows how to continue with the data on that disk";
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns the backup subject, which all copies of an instance share.</summary>
     private static string SubjectOf(Instance instance) => InstanceId.TryParse(instance.Id, out var id) ? $"{id.First}" : instance.Id;
 
     private async Task TryAsync(string instance, Func<Task> action)

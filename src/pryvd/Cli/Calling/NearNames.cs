@@ -4,13 +4,13 @@ using Pryvd.Model;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>What somebody may have meant who named a node or a component that there is not.</summary>
+/// <summary>Suggests the closest existing name for a node or component that was not found.</summary>
 internal static class NearNames
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
-    /// <param name="typed">The words of the command line.</param>
-    /// <returns>Null when nothing is near, or when the daemon does not say.</returns>
+    /// <param name="typed">The command-line arguments.</param>
+    /// <returns>Null if no name is similar or the daemon does not respond.</returns>
     public static async Task<string?> Hint(Connection daemon, IEnumerable<string> typed, CancellationToken stop)
     {
         try
@@ -23,7 +23,7 @@ internal static class NearNames
         }
         catch (RpcException)
         {
-            // The message without a hint is still true.
+            // The hint is optional, so the error is reported without it.
             return null;
         }
     }

@@ -7,15 +7,15 @@ using Pryvd.Cli.Verbs;
 namespace Pryvd.Cli.Calling;
 
 /// <summary>
-/// Gives the cluster the settings of its backups, and makes the place where there is none. The cluster takes them first: what it refuses has made nothing,
-/// and it has the key before anything is encrypted with that.
+/// Stores the backup settings in the cluster and initializes the repository if necessary. The settings are stored first, so that
+/// rejected settings create nothing and the cluster has the key before anything is encrypted with it.
 /// </summary>
-/// <param name="known">The settings as they were, by their keys, without quotes.</param>
+/// <param name="known">The previous settings by key, without JSON quotes.</param>
 internal sealed class NewPlace(Call call, IReadOnlyDictionary<string, string> known)
 {
-    /// <returns>Whether the place is new.</returns>
-    /// <exception cref="ResticException">The place cannot be opened. Nothing was changed.</exception>
-    /// <exception cref="CliException">It cannot be made, and the settings are as before.</exception>
+    /// <returns>Whether the repository was created.</returns>
+    /// <exception cref="ResticException">The repository cannot be opened. Nothing was changed.</exception>
+    /// <exception cref="CliException">The repository cannot be created. The previous settings are in effect.</exception>
     public async Task<bool> SetAsync(Repository place, IReadOnlyList<VarAssignment> settings)
     {
         var copies = BackupPlace.CopiesAt(call, place);
@@ -34,7 +34,9 @@ internal sealed class NewPlace(Call call, IReadOnlyDictionary<string, string> kn
         return isNew;
     }
 
-    /// <summary>Tried before the cluster hears of the folder, because backups count from when their place was set last.</summary>
+    /// <summary>
+    /// Checked before the settings change, because only backups made since the location was last set count as current.
+    /// </summary>
     private static void RequireWritable(string folder)
     {
         var there = folder;
@@ -50,8 +52,8 @@ internal sealed class NewPlace(Call call, IReadOnlyDictionary<string, string> kn
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw CliException.Failed(
-                $"Backups cannot go to {folder}, because no folder can be made in {there}: {failure.Message.TrimEnd('.')}. Nothing was changed.",
-                "check the name, and that its disk is mounted and can be written to by you");
+                $"Backups cannot go to {folder}, because no folder can be created in {there}: {failure.Message.TrimEnd('.')}. Nothing was changed.",
+                "check the name, and that its disk is mounted and writable for you");
         }
     }
 
@@ -64,7 +66,7 @@ internal sealed class NewPlace(Call call, IReadOnlyDictionary<string, string> kn
         catch (ResticException failure)
         {
             await TakeBackAsync(settings);
-            throw CliException.Failed(failure.Message, $"if there are backups at that place now all the same, their key is {place.Environment[Repository.KeyVariable]}");
+            throw CliException.Failed(failure.Message, $"if a repository was created there despite the error, its key is {place.Environment[Repository.KeyVariable]}");
         }
     }
 

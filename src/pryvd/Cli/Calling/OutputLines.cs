@@ -3,7 +3,10 @@ using Pryv.V1;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>What is kept of the output of one instance, line by line. It goes on where it was when the daemon has found this reader too slow.</summary>
+/// <summary>
+/// Reads the stored output of one instance line by line. Resumes at the last position if the daemon disconnects this reader for
+/// being too slow.
+/// </summary>
 internal sealed class OutputLines(Call call, ReadLogsRequest request) : IDisposable
 {
     private readonly Queue<LogLine> _lines = new();
@@ -14,7 +17,7 @@ internal sealed class OutputLines(Call call, ReadLogsRequest request) : IDisposa
 
     public LogLine Current { get; private set; } = new();
 
-    /// <exception cref="RpcException">It cannot be read, or not further.</exception>
+    /// <exception cref="RpcException">The output cannot be read.</exception>
     public async Task<bool> NextAsync()
     {
         while (_lines.Count == 0)

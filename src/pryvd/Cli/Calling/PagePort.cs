@@ -13,12 +13,12 @@ using Pryvd.Rpc;
 namespace Pryvd.Cli.Calling;
 
 /// <summary>
-/// The dashboard of a daemon's socket on a port of this machine. Whoever has the socket may do everything, and everybody on the machine reaches the port. So it
-/// asks for a key, which only the address that is printed has; the browser keeps it as a cookie.
+/// Proxies the dashboard from the daemon's socket to a local port. The socket grants full control and every local user can reach
+/// the port, so requests need a key. The key is part of the printed address, and the browser stores it in a cookie.
 /// </summary>
 internal sealed class PagePort : IAsyncDisposable
 {
-    /// <summary>Of one connection only, or made anew by this server.</summary>
+    /// <summary>Hop-by-hop headers, and cookie headers that this proxy handles itself.</summary>
     private static readonly HashSet<string> OfThisSide = new(["Connection", "Keep-Alive", "Transfer-Encoding", "Upgrade", "Cookie", "Set-Cookie"], StringComparer.OrdinalIgnoreCase);
 
     private readonly string _key = NewKey();
@@ -38,10 +38,13 @@ internal sealed class PagePort : IAsyncDisposable
         _app.Run(AnswerAsync);
     }
 
-    /// <summary>With the key. It is for one person.</summary>
+    /// <summary>The dashboard address including the key, which must not be shared.</summary>
     public string Address => $"{Here}/{_key}";
 
-    /// <summary>For the program that opens the browser, whose arguments everybody on the machine sees: its key is good for one request.</summary>
+    /// <summary>
+    /// An address whose key is valid for one request. It is used to launch the browser, whose command line is visible to all
+    /// local users.
+    /// </summary>
     public string FirstAddress => $"{Here}/{_firstKey}";
 
     private string Here => _app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single();
@@ -49,9 +52,9 @@ internal sealed class PagePort : IAsyncDisposable
     private string Cookie => $"pryvd-{new Uri(Here).Port}";
 
     /// <param name="open">Connects to the daemon.</param>
-    /// <param name="port">0 for any that is free.</param>
-    /// <exception cref="IOException">Somebody else has the port.</exception>
-    /// <exception cref="SocketException">The person may not have it.</exception>
+    /// <param name="port">The local port, or 0 for any free port.</param>
+    /// <exception cref="IOException">The port is in use.</exception>
+    /// <exception cref="SocketException">The user may not bind the port.</exception>
     public static async Task<PagePort> OpenAsync(Func<CancellationToken, ValueTask<Stream>> open, int port)
     {
         var page = new PagePort(open, port);
@@ -122,7 +125,7 @@ internal sealed class PagePort : IAsyncDisposable
         }
     }
 
-    /// <summary>Each piece as it arrives: events are a stream that does not end.</summary>
+    /// <summary>Flushes each chunk as it arrives, because the event stream never ends.</summary>
     private static async Task CopyAsync(Stream from, HttpContext http)
     {
         var buffer = new byte[64 << 10];

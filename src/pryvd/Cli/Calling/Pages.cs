@@ -2,10 +2,10 @@ using Pryv.V1;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Reads a whole list that arrives in pages.</summary>
+/// <summary>Reads all pages of a paged list.</summary>
 internal static class Pages
 {
-    // The daemon holds fewer items than this. The bound stops a daemon that repeats a page for ever.
+    // No real list has this many pages. The limit protects against a daemon that repeats a page forever.
     private const int MaxPages = 10_000;
 
     public static async Task<ListVarsReply> All(Call call, ListVarsRequest request)
@@ -37,8 +37,9 @@ internal static class Pages
         return all;
     }
 
-    /// <param name="what">The name of the list, for the error.</param>
-    /// <param name="take">Takes the page of a token, the first without one, and returns the next token; empty at the end.</param>
+    /// <param name="what">The name of the list, for the error message.</param>
+    /// <param name="take">Fetches the page for a token (empty for the first page) and returns the next token, which is empty
+    /// after the last page.</param>
     private static async Task Walk(string what, Func<string, Task<string>> take)
     {
         var token = "";
@@ -51,6 +52,6 @@ internal static class Pages
             }
         }
 
-        throw CliException.Failed($"The daemon sent more than {MaxPages} pages of {what}; this is a fault of the daemon.");
+        throw CliException.Failed($"The daemon sent more than {MaxPages} pages of {what}; this is a bug in the daemon.");
     }
 }

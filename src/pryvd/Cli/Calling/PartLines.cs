@@ -4,13 +4,16 @@ using Pryvd.Cli.Printing;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>A line for each part of a component's instances, as 'docker compose ps' has it; with the last line of its output where it is not well.</summary>
+/// <summary>
+/// Prints one row for each part of a component's instances, like 'docker compose ps'. Unhealthy parts also show their last line
+/// of output.
+/// </summary>
 internal static class PartLines
 {
     private const int MostCharacters = 200;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
-    /// <summary>Prints nothing where there are no parts.</summary>
+    /// <summary>Prints nothing if the component has no parts.</summary>
     public static async Task Print(Call call, Component component)
     {
         var parts = component.Instances.SelectMany(instance => instance.PartStates).ToList();

@@ -4,11 +4,11 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Restarts one part of an instance; the others go on.</summary>
-/// <param name="name">Such as wiki/0/db, or wiki/db.</param>
+/// <summary>Restarts one part of an instance while the other parts keep running.</summary>
+/// <param name="name">The part, such as wiki/0/db or wiki/db.</param>
 internal sealed class PartRestart(Call call, string name)
 {
-    /// <exception cref="CliException">It does not get healthy in time.</exception>
+    /// <exception cref="CliException">The part does not become healthy in time.</exception>
     public async Task Run(bool isDetached)
     {
         var asked = await call.Once(options => call.Daemon.Components.RestartPartAsync(new RestartPartRequest { Part = name }, options));

@@ -4,18 +4,18 @@ using Pryv.V1;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Joins the standard streams of this command with a program in an instance.</summary>
+/// <summary>Connects this command's standard streams to a process in an instance.</summary>
 internal sealed class ProgramJoin(Call call) : IDisposable
 {
     private const int PieceBytes = 64 << 10;
     private readonly SemaphoreSlim _turn = new(1);
 
-    /// <param name="order">The program.</param>
-    /// <param name="hasTerminal">Whether it gets the person's terminal in place of pipes.</param>
-    /// <returns>Its exit code.</returns>
+    /// <param name="order">The command to run.</param>
+    /// <param name="hasTerminal">Whether the process gets a terminal instead of pipes.</param>
+    /// <returns>The process's exit code.</returns>
     public async Task<int> RunAsync(ProgramOrder order, bool hasTerminal)
     {
-        // First: ssh may have a question.
+        // Connect before the terminal enters raw mode, because ssh may prompt the user.
         var programs = call.Daemon.Programs;
         if (hasTerminal)
         {
@@ -27,7 +27,7 @@ internal sealed class ProgramJoin(Call call) : IDisposable
         ProgramEnd end;
         using (var raw = hasTerminal ? new RawTerminal(() => _ = SendAsync(stream.RequestStream, new ProgramInput { Size = SizeNow() })) : null)
         {
-            // Not waited for: the program may end while its input is still open.
+            // Not awaited, because the process may exit while its input is still open.
             _ = FeedAsync(raw?.Keys ?? JoinedPipe.Input(call.Terminal.In), stream.RequestStream);
             end = await ReceiveAsync(stream.ResponseStream);
         }
@@ -82,6 +82,6 @@ internal sealed class ProgramJoin(Call call) : IDisposable
             await to.WriteAsync(data.Memory, call.Stop);
         }
 
-        throw CliException.Failed("The connection ended before the program did, which is ended now, too.");
+        throw CliException.Failed("The connection closed before the command finished, so the command is terminated.");
     }
 }

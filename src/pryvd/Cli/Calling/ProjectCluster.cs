@@ -9,17 +9,17 @@ using Pryvd.Planning;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>The component that takes a compose project's place, asked for over the daemon's socket.</summary>
-/// <param name="files">Its component file; null for one that was applied before.</param>
+/// <summary>Manages the component that replaces a compose project, through the daemon's socket.</summary>
+/// <param name="files">The component file, or null if the component was applied earlier.</param>
 /// <param name="node">Name of this node.</param>
-/// <param name="paths">Its folders.</param>
+/// <param name="paths">This node's folders.</param>
 [SupportedOSPlatform("linux")]
 internal sealed class ProjectCluster(Call call, string component, ComponentFiles? files, string node, AgentPaths paths) : ISuccessor
 {
-    /// <summary>The leader hears every few seconds what data a node has.</summary>
+    /// <summary>Nodes report their data to the leader only every few seconds.</summary>
     private static readonly TimeSpan PlacePatience = TimeSpan.FromSeconds(20);
 
-    /// <summary>Images may be large.</summary>
+    /// <summary>Long, because large images may have to be downloaded.</summary>
     private static readonly TimeSpan ReadyPatience = TimeSpan.FromMinutes(15);
     private static readonly TimeSpan FailurePatience = TimeSpan.FromSeconds(10);
 
@@ -29,7 +29,7 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
 
     private bool _isRefused;
 
-    /// <exception cref="CliException">The cluster would run it elsewhere, or not at all.</exception>
+    /// <exception cref="CliException">The cluster would run the component on another node, or not at all.</exception>
     public async Task PrepareAsync()
     {
         for (var giveUp = Deadline.In(PlacePatience); ; await Task.Delay(Pace, call.Stop))
@@ -64,7 +64,7 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
         }
         catch (RpcException refusal) when (refusal.StatusCode is StatusCode.FailedPrecondition or StatusCode.Aborted or StatusCode.InvalidArgument)
         {
-            // A component of this name is somebody else's.
+            // A component with this name is not ours, so it must not be removed during cleanup.
             _isRefused = true;
             throw;
         }
@@ -76,7 +76,7 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
     {
         await ComponentChange.Ask(call, component, "restart");
 
-        // What the cluster heard last is from before.
+        // Wait until the cluster no longer shows the status from before the restart.
         for (var end = Deadline.In(FailurePatience); !end.IsOver && (await ComponentChange.Look(call, component)).Instances.Any(IsFilling);)
         {
             await Task.Delay(Pace, call.Stop);
@@ -85,7 +85,9 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
 
     private static bool IsFilling(Instance instance) => instance.Detail.Contains(FilledHome.Filling, StringComparison.Ordinal);
 
-    /// <summary>Returns when nothing but its closed home keeps the instance from starting.</summary>
+    /// <summary>
+    /// Waits until the only thing that keeps the instance from starting is that its home is still being filled.
+    /// </summary>
     private async Task UntilReadyAsync()
     {
         Instance? instance = null;
@@ -94,31 +96,36 @@ internal sealed class ProjectCluster(Call call, string component, ComponentFiles
         {
             var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = component, Parts = true }, options));
             instance = reply.Component.Instances.FirstOrDefault();
-            var programs = instance is null ? [] : instance.PartStates.Count == 0 ? [(instance.State, instance.Detail)] : instance.PartStates.Select(part => (part.State, part.Detail)).ToList();
+            List<(string State, string Detail)> programs = instance switch
+            {
+                null => [],
+                { PartStates.Count: 0 } => [(instance.State, instance.Detail)],
+                _ => [.. instance.PartStates.Select(part => (part.State, part.Detail))],
+            };
             if (programs.Count > 0 && programs.TrueForAll(program => program.Detail.Contains(FilledHome.Filling, StringComparison.Ordinal)))
             {
                 return;
             }
 
-            // The next try may help.
+            // Tolerate a failure for a while, because a retry may succeed.
             failing = programs.Exists(program => program.State == Failed && !program.Detail.Contains(FilledHome.Filling, StringComparison.Ordinal)) ? failing ?? Deadline.In(FailurePatience) : null;
         }
 
         throw CliException.Failed($"{component} cannot be made ready on this node{(instance is { Detail.Length: > 0 } ? $": {instance.Detail}" : "")}", "the project was not stopped; correct the file and try again");
     }
 
-    /// <exception cref="CliException">It does not get healthy; the message names what is missing.</exception>
+    /// <exception cref="CliException">The component does not become healthy; the message names what is missing.</exception>
     public async Task UntilHealthyAsync()
     {
         try
         {
-            // A program without checks counts as healthy when it runs, and may end a moment later.
+            // A process without health checks counts as healthy as soon as it runs, but may exit shortly afterwards.
             await new HealthyWait(call) { IsTakenBack = true, Lasting = TimeSpan.FromMilliseconds(UpdatePolicy.Default.HealthyForMs) }.Run(new Dictionary<string, long> { [component] = 0 });
         }
         catch (CliException failure)
         {
-            // Its hints are for a component that stays.
-            throw new CliException(failure.ExitCode, failure.Message, $"what its programs wrote is in {paths.Logs}/{component}");
+            // Replace the hint, which assumes that the component will still exist.
+            throw new CliException(failure.ExitCode, failure.Message, $"its output is in {paths.Logs}/{component}");
         }
     }
 

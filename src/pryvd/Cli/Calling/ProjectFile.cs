@@ -10,22 +10,25 @@ using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>The component that takes a project's place, from its component file or from the compose file itself.</summary>
-/// <param name="Project">Name of the project in compose.</param>
+/// <summary>
+/// The component that replaces a compose project, read from a component file or converted from the compose file.
+/// </summary>
+/// <param name="Project">The compose project name.</param>
 internal sealed record ProjectFile(string Project, ComponentSpec Spec, ComponentFiles Files)
 {
-    /// <exception cref="CliException">The file cannot be read, or no single instance can take the project's place.</exception>
-    /// <param name="running">What the containers of a project were made with.</param>
-    /// <param name="path">The component file, or the compose file.</param>
-    /// <param name="others">Compose files that change it.</param>
+    /// <param name="running">Looks up the settings with which a project's containers were created.</param>
+    /// <param name="path">The component file or compose file.</param>
+    /// <param name="others">Compose override files.</param>
+    /// <exception cref="CliException">The file cannot be read, or does not describe a single instance that can replace the
+    /// project.</exception>
     public static async Task<ProjectFile> ReadAsync(Call call, Running running, string path, params string[] others)
     {
         var text = await BoundedText.FromFile(path, ComposeFolder.MaxBytes, call.Stop);
         if (UnitFiles.IsOne(text) || Crontab.IsOne(text))
         {
             throw CliException.Failed(
-                $"{path} is {(UnitFiles.IsOne(text) ? "a unit of systemd" : "a crontab")}, and only projects of compose are taken over.",
-                $"'pryvd component import {path}' makes a component of it, and docs/import.md says how its data comes along");
+                $"{path} is {(UnitFiles.IsOne(text) ? "a systemd unit" : "a crontab")}, and only compose projects can be taken over.",
+                $"'pryvd component import {path}' converts it to a component, and docs/import.md explains how to migrate its data");
         }
 
         if (YamlTreeReader.Read(path, text).Documents.OfType<YamlMap>().Any(document => document.Find("component") is not null))
@@ -40,19 +43,22 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
         return new ProjectFile(imported.Name, SpecOf(files), files);
     }
 
-    /// <summary>Gives the cluster what the component needs beside its file.</summary>
+    /// <summary>Uploads the component's artifacts and secrets.</summary>
     public async Task GiveAsync(Call call)
     {
         await new ArtifactUpload(call).Give(Files.Uploads);
         await Files.Secrets.GiveAsync(call);
     }
 
-    /// <param name="project">Its name in compose.</param>
+    /// <param name="project">The compose project name.</param>
     public delegate IReadOnlyDictionary<string, ILookup<string, string>> Running(string project);
 
-    /// <summary>What a compose file becomes, whose secrets the caller gives to the cluster. What differs is told.</summary>
-    /// <exception cref="CliException">It cannot be read.</exception>
-    /// <param name="running">Of a project that is taken over; null for others.</param>
+    /// <summary>
+    /// Converts a compose file to a component and prints notes about differences in behaviour. The caller must upload the
+    /// returned secrets.
+    /// </summary>
+    /// <param name="running">Looks up the running containers during a take-over; otherwise null.</param>
+    /// <exception cref="CliException">The file cannot be read.</exception>
     public static async Task<(ImportedProject Project, ProjectSecrets Secrets)> ImportedAsync(Call call, string path, string text, Running? running, params string[] others)
     {
         var (file, folder) = path == "-" ? ("standard input", ".") : (path, Path.GetDirectoryName(Path.GetFullPath(path))!);
@@ -72,15 +78,18 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
         return (imported, secrets);
     }
 
-    /// <summary>With the variables that the project was started with: sudo may have dropped them, and the file .env may be for something else.</summary>
-    /// <exception cref="CliException">Its containers do not tell all of them.</exception>
+    /// <summary>
+    /// Adds the variables with which the project was started, taken from its containers. Sudo may have dropped them, and the .env
+    /// file may be meant for something else.
+    /// </summary>
+    /// <exception cref="CliException">Some variables cannot be recovered from the containers.</exception>
     private static ComposeSurroundings AsStarted(string file, string text, ComposeSurroundings around, IReadOnlyDictionary<string, ILookup<string, string>> containers)
     {
         var known = RunningVariables.Of(file, text, around, containers);
         var whole = around with { Variable = name => known.Values.GetValueOrDefault(name) ?? around.Variable(name) };
         return ComposeProject.Import(file, text, whole).Unset.Except(known.Unset).ToList() is not { Count: > 0 } unset ? whole : throw CliException.Failed(
-            $"{string.Join(", ", unset)} {(unset.Count == 1 ? "has" : "have")} no value here, and the containers of the project do not tell what {(unset.Count == 1 ? "it was" : "they were")} when it started. Nothing was stopped.",
-            $"sudo drops what was exported: repeat this with 'sudo --preserve-env={string.Join(',', unset)}', or write {(unset.Count == 1 ? "it" : "them")} into the file .env beside the compose file, as NAME= for none");
+            $"{string.Join(", ", unset)} {(unset.Count == 1 ? "has" : "have")} no value here, and the project's containers do not show what {(unset.Count == 1 ? "it was" : "they were")} when the project started. Nothing was stopped.",
+            $"sudo drops exported variables: repeat this with 'sudo --preserve-env={string.Join(',', unset)}', or write {(unset.Count == 1 ? "it" : "them")} into the file .env beside the compose file (NAME= for an empty value)");
     }
 
     private static ComponentSpec SpecOf(ComponentFiles files)
@@ -91,7 +100,7 @@ internal sealed record ProjectFile(string Project, ComponentSpec Spec, Component
         {
             ({ Count: 0 }, var faults) => throw CliException.Failed(string.Join('\n', faults)),
             ([{ Count: 1, Replicas: 1, KeepsData: true } spec], _) => spec,
-            _ => throw CliException.Failed("One component with one instance that keeps its data can take the place of a project.", "see 'count', 'replicas' and 'home' in the file"),
+            _ => throw CliException.Failed("A project can only be replaced by one component with one instance that keeps its data.", "see 'count', 'replicas' and 'home' in the file"),
         };
     }
 }

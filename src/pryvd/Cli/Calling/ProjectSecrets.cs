@@ -8,19 +8,18 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Cli.Calling;
 
 /// <summary>
-/// Passwords and keys of a compose project, which the cluster keeps for its component alone. Another value gets another variable, so each version of the component finds its own
-/// as long as it is kept.
+/// The passwords and keys of a compose project, stored as secrets in the component's scope. A changed value gets a new variable,
+/// so that every retained version of the component still finds its own value.
 /// </summary>
-/// <param name="Values">Those that the cluster does not have yet.</param>
+/// <param name="Values">The secrets that the cluster does not have yet.</param>
 internal sealed partial record ProjectSecrets(string Component, IReadOnlyDictionary<string, string> Values)
 {
     public static readonly ProjectSecrets None = new("", new Dictionary<string, string>());
 
-    /// <summary>One line for each, as for other changes.</summary>
+    /// <summary>One plan line for each new secret.</summary>
     public IEnumerable<string> Lines => Values.Keys.Select(key => $"+ secret {key} of {Component}");
 
-    /// <param name="around">Of the project.</param>
-    /// <param name="import">Makes the component.</param>
+    /// <param name="import">Converts the project to a component.</param>
     public static async Task<(ImportedProject Project, ProjectSecrets Secrets)> OfAsync(Call call, ComposeSurroundings around, Func<ComposeSurroundings, ImportedProject> import)
     {
         var project = import(around);
@@ -37,8 +36,8 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
     public async Task GiveAsync(Call call) => await new VarImporting(call).RunAsync(
         [.. Values.Select(item => new VarAssignment { Scope = ScopeOf(Component), Key = item.Key, Json = JsonValue.Create(item.Value).ToJsonString(), Secret = true })]);
 
-    /// <summary>Deletes those that another value has replaced, and that no kept version of the component names.</summary>
-    /// <returns>A line for each.</returns>
+    /// <summary>Deletes secrets that were replaced by a newer value and that no retained version of the component uses.</summary>
+    /// <returns>One line for each deleted secret.</returns>
     public async Task<IReadOnlyList<string>> ForgetAsync(Call call)
     {
         if (Component.Length == 0)
@@ -58,7 +57,7 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
         return left.ConvertAll(key => $"- secret {key} of {Component}");
     }
 
-    /// <summary>Takes out of a plan what only waits for these.</summary>
+    /// <summary>Removes the plan's waits that are caused only by these not yet uploaded secrets.</summary>
     public PlanComponentsReply Without(PlanComponentsReply plan)
     {
         foreach (var wait in plan.Waits.Where(wait => wait.Instance.StartsWith($"{Component}/", StringComparison.Ordinal) && wait.UnsetVariables.Count > 0).ToList())
@@ -76,7 +75,7 @@ internal sealed partial record ProjectSecrets(string Component, IReadOnlyDiction
 
     private static string WithoutNumber(string key) => Number().Replace(key, "");
 
-    // What tells values of one name apart.
+    // The numeric suffix that distinguishes values of the same name.
     [GeneratedRegex("_[0-9]+$", RegexOptions.CultureInvariant)]
     private static partial Regex Number();
 }

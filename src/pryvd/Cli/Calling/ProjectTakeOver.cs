@@ -11,7 +11,9 @@ using Pryvd.Operations.Work;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>A take-over on this machine: what it works with, and what a person reads of it. It goes on when its terminal is lost.</summary>
+/// <summary>
+/// The resources and progress output of a take-over on this machine. The take-over continues if the terminal disconnects.
+/// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed class ProjectTakeOver : IDisposable
 {
@@ -24,12 +26,12 @@ internal sealed class ProjectTakeOver : IDisposable
 
     public TakeOverFolder Folder { get; }
 
-    /// <exception cref="CliException">It cannot be done from here, or another one is under way.</exception>
+    /// <exception cref="CliException">A take-over is not possible from here, or another one is in progress.</exception>
     public static async Task<ProjectTakeOver> OpenAsync(Call call)
     {
         if (call.Daemon.Host is { } host)
         {
-            throw CliException.Usage($"A project is taken over on the machine that runs it, and this command goes to {host}.", "log in there, and give the command without --context");
+            throw CliException.Usage($"A take-over must run on the machine that runs the project, but this command is connected to {host}.", "log in there, and run the command without --context");
         }
 
         if (Libc.EffectiveUser() != 0)
@@ -40,7 +42,7 @@ internal sealed class ProjectTakeOver : IDisposable
         var node = await call.Read(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options));
         if (node.State != "running")
         {
-            throw CliException.Failed($"This node is {node.State}; it has to be in a cluster first.", "'pryvd init' makes one");
+            throw CliException.Failed($"This node is {node.State}; it has to be in a cluster first.", "'pryvd init' creates one");
         }
 
         var folder = new TakeOverFolder(node.DataFolder);
@@ -52,17 +54,17 @@ internal sealed class ProjectTakeOver : IDisposable
 
     public string HomeOf(string component) => Paths.Home(new InstanceId(component, 0));
 
-    /// <exception cref="CliException">The cluster has a component of that name, or refuses the file.</exception>
+    /// <exception cref="CliException">The cluster already has a component with that name, or rejects the file.</exception>
     public Task<PlanComponentsReply> PlanAsync(string component, ComponentFiles files) => new ProjectCluster(_call, component, files, _node.Node, Paths).PlanAsync();
 
-    /// <param name="engine">That has the project.</param>
-    /// <param name="component">That takes its place.</param>
-    /// <param name="files">Null where it may have been applied.</param>
-    /// <param name="copy">As <see cref="TakeOver"/> has it.</param>
+    /// <param name="engine">The container engine that runs the project.</param>
+    /// <param name="component">The component that replaces the project.</param>
+    /// <param name="files">Null if the component may already have been applied.</param>
+    /// <param name="copy">Passed on to <see cref="TakeOver"/>.</param>
     public TakeOver Of(ProjectEngine engine, string component, ComponentFiles? files, Func<bool, Task> copy) => new(
         Folder, engine, new FilledHome(Paths, _node.ClusterId, new InstanceId(component, 0)), new ProjectCluster(_call, component, files, _node.Node, Paths), copy, Say);
 
-    /// <summary>To the terminal, and to a file for those who have lost it.</summary>
+    /// <summary>Writes a progress line to the terminal, and to a log file in case the terminal disconnects.</summary>
     public void Say(string text)
     {
         var line = Visible.Of(Sentence.Of(text));

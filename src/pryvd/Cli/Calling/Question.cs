@@ -2,12 +2,12 @@ using Pryvd.Cli.Printing;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Asks before something that cannot be undone.</summary>
+/// <summary>Asks for confirmation before an action that cannot be undone.</summary>
 internal static class Question
 {
     private const int MaxAnswer = 16;
 
-    /// <exception cref="CliException">Nobody can be asked (wrong usage), or the answer was no.</exception>
+    /// <exception cref="CliException">There is no terminal to prompt on (a usage error), or the user declined.</exception>
     public static async Task Confirm(Call call, bool yes, string what)
     {
         if (yes)
@@ -17,10 +17,10 @@ internal static class Question
 
         if (!call.Terminal.CanAsk)
         {
-            throw CliException.Usage($"{what} This needs a yes, and there is no terminal to ask on.", "add --yes when you are sure");
+            throw CliException.Usage($"{what} This needs confirmation, and there is no terminal to ask on.", "add --yes when you are sure");
         }
 
-        await call.Terminal.Error.WriteAsync($"{Visible.Lines(what)}\nGo on? [y/N] ");
+        await call.Terminal.Error.WriteAsync($"{Visible.Lines(what)}\nContinue? [y/N] ");
         await call.Terminal.Error.FlushAsync(call.Stop);
         if (await Answer(call) is not ("y" or "yes"))
         {

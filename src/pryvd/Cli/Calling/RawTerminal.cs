@@ -4,7 +4,10 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>The person's terminal while a program elsewhere has it: each key goes there as it is, Ctrl-C too. As before when disposed.</summary>
+/// <summary>
+/// Puts the user's terminal into raw mode, so that every key, including Ctrl-C, goes to a remote process. Disposing restores the
+/// previous mode.
+/// </summary>
 internal sealed class RawTerminal : IDisposable
 {
     private const string Library = "libc";
@@ -12,15 +15,17 @@ internal sealed class RawTerminal : IDisposable
     private const int StandardOutput = 1;
     private const nuint GetSize = 0x5413;
 
-    /// <summary>Types that most machines and images know. Newer terminals understand what xterm does.</summary>
+    /// <summary>Terminal types that most machines and images know. Newer terminals are compatible with xterm.</summary>
     private static readonly string[] Known = ["xterm", "xterm-256color", "screen", "screen-256color", "tmux", "tmux-256color", "linux", "vt100", "vt220", "ansi", "dumb"];
 
     private readonly IDisposable _mode;
 
-    /// <param name="resized">Called when it has another size.</param>
+    /// <param name="resized">Called when the window size changes.</param>
     public RawTerminal(Action resized) => _mode = OperatingSystem.IsWindows() ? new WindowsConsole(resized) : new Mode(resized);
 
-    /// <summary>The keys. Except on Windows, the console's own stream would wait for the end of a line.</summary>
+    /// <summary>
+    /// Unbuffered keyboard input. Except on Windows, the console's own stream would wait for the end of a line.
+    /// </summary>
     public Stream Keys { get; } = OperatingSystem.IsWindows() ? Console.OpenStandardInput()
         : new FileStream(new SafeFileHandle(StandardInput, ownsHandle: false), FileAccess.Read, bufferSize: 0);
 
@@ -35,7 +40,7 @@ internal sealed class RawTerminal : IDisposable
         return Control(StandardOutput, GetSize, size) == 0 && size is [> 0, > 0, ..] ? (size[1], size[0]) : (80, 24);
     }
 
-    /// <summary>What a program there should take the terminal for.</summary>
+    /// <summary>Returns the TERM value to give to the remote process.</summary>
     public static string TypeOf(string? term) => Known.Contains(term) ? term! : "xterm-256color";
 
     public void Dispose() => _mode.Dispose();
@@ -44,13 +49,13 @@ internal sealed class RawTerminal : IDisposable
     [DllImport(Library, EntryPoint = "ioctl")]
     private static extern int Control(int terminal, nuint request, [Out] ushort[] size);
 
-    /// <summary>As POSIX has it, on Linux and macOS.</summary>
+    /// <summary>Raw mode through termios, on Linux and macOS.</summary>
     [UnsupportedOSPlatform("windows")]
     private sealed class Mode : IDisposable
     {
         private const int WhenShown = 1;
 
-        // Larger than the record is in any C library.
+        // Larger than struct termios in any C library.
         private const int RecordBytes = 256;
 
         private readonly byte[] _before = new byte[RecordBytes];

@@ -3,7 +3,7 @@ using Pryvd.Cli.Printing;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Prints on stderr what went wrong.</summary>
+/// <summary>Prints errors, hints and notes to standard error.</summary>
 internal static class Report
 {
     public static int Failure(Terminal terminal, CliException failure, bool withJson = false)

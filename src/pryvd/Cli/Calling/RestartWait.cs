@@ -6,27 +6,28 @@ using Pryvd.Model;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Shows the restart of a component, which the cluster makes one instance after the other, until all have restarted and are healthy.</summary>
-/// <param name="name">Of the component.</param>
+/// <summary>Shows the progress of a rolling restart until all instances have restarted and are healthy.</summary>
+/// <param name="name">The component's name.</param>
 internal sealed class RestartWait(Call call, string name)
 {
-    /// <summary>What needs a person counts when it lasts for so long: at first it may be of the run before.</summary>
+    /// <summary>A failed state counts only after this time, because at first it may belong to the previous run.</summary>
     private static readonly TimeSpan Doubt = TimeSpan.FromSeconds(2);
 
-    /// <summary>The one instance that restarts; null for all.</summary>
+    /// <summary>The single instance to wait for, or null for all.</summary>
     public string? Only { get; init; }
 
     private readonly InstanceLines _lines = new(call);
     private (Deadline End, string Said) _step;
     private Deadline? _doubt;
 
-    /// <returns>The component in the end.</returns>
-    /// <exception cref="CliException">One did not get healthy, somebody paused it, or it took too long.</exception>
+    /// <returns>The final state of the component.</returns>
+    /// <exception cref="CliException">An instance did not become healthy, the restart was paused, or the wait timed
+    /// out.</exception>
     public async Task<Component> Run()
     {
         Component? found = null;
         _step = (Deadline.In(call.LongTimeout), "");
-        await new ComponentFollow(call, name) { IfLeft = $"'pryvd component pause {name}' holds it" }
+        await new ComponentFollow(call, name) { IfLeft = $"'pryvd component pause {name}' pauses it" }
             .Until(now => Task.FromResult(IsOver(found = now.GetValueOrDefault(name) ?? throw new CliException(ExitCode.NotFound, $"Component {name} was deleted."))));
         return found!;
     }
@@ -35,10 +36,10 @@ internal sealed class RestartWait(Call call, string name)
     {
         if (now.Stopped)
         {
-            throw new CliException(ExitCode.Conflict, $"Somebody has stopped {name} meanwhile.", $"'pryvd component start {name}' starts it");
+            throw new CliException(ExitCode.Conflict, $"{name} was stopped in the meantime.", $"'pryvd component start {name}' starts it");
         }
 
-        // What restarts in one step is told in one line.
+        // For a single instance, progress is shown only on a terminal; otherwise the final line is enough.
         if (Only is null || call.Terminal.OutIsTerminal)
         {
             _lines.Show(now.Instances.Where(IsMeant));
@@ -57,7 +58,7 @@ internal sealed class RestartWait(Call call, string name)
             return true;
         }
 
-        // Each instance has its time.
+        // The timeout applies to each instance separately.
         _step = said == _step.Said ? _step : (Deadline.In(call.LongTimeout), said);
         _doubt = state == "halted" || (missing is { Outdated: false } && ComponentText.NeedsPerson(missing)) ? _doubt ?? Deadline.In(Doubt) : null;
         return !_step.End.IsOver && _doubt is not { IsOver: true } ? false : throw Halted(now, missing);
@@ -67,9 +68,9 @@ internal sealed class RestartWait(Call call, string name)
 
     private CliException Halted(Component now, Instance? missing)
     {
-        var what = missing is null ? now.Update?.Detail ?? "nothing is known of it" : ComponentText.Missing(missing);
+        var what = missing is null ? now.Update?.Detail ?? "its state is unknown" : ComponentText.Missing(missing);
         return CliException.Failed(
             $"The restart of {name} is halted, because {(_step.End.IsOver ? $"after {DurationText.Of(call.LongTimeout)} " : "")}{what}.{(now.Update is { State: "restarting" } update ? $" {Sentence.Of(update.Detail)}" : "")}",
-            $"'pryvd component explain {what.Split(' ')[0]}' says why; the others restart when it is healthy, and 'pryvd component pause {name}' holds them");
+            $"'pryvd component explain {what.Split(' ')[0]}' says why; the others restart when it is healthy, and 'pryvd component pause {name}' pauses the restart");
     }
 }

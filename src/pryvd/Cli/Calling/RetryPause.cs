@@ -1,14 +1,17 @@
 namespace Pryvd.Cli.Calling;
 
-/// <summary>How long to wait before trying again.</summary>
+/// <summary>Computes the delay before a retry.</summary>
 internal static class RetryPause
 {
     private const double FirstMilliseconds = 50;
     private const double LongestMilliseconds = 1000;
 
-    /// <summary>Doubles with each attempt. The result is between half of that and all of it, so that many clients do not return at once.</summary>
-    /// <param name="attempt">0 for the wait after the first failure.</param>
-    /// <param name="random">From 0 to 1.</param>
+    /// <summary>
+    /// Exponential backoff with jitter: the result is between half and all of the full delay, so that clients do not retry at the
+    /// same time.
+    /// </summary>
+    /// <param name="attempt">0 for the delay after the first failure.</param>
+    /// <param name="random">A random number from 0 to 1.</param>
     public static TimeSpan Delay(int attempt, double random)
     {
         var full = Math.Min(LongestMilliseconds, FirstMilliseconds * Math.Pow(2, Math.Min(attempt, 16)));

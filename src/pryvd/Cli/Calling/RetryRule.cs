@@ -4,15 +4,17 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Decides whether a failed call may be repeated. A daemon can ask for that or forbid it with gRPC's own pushback trailer.</summary>
+/// <summary>
+/// Decides whether a failed call may be retried. The daemon can request or forbid a retry with gRPC's pushback trailer.
+/// </summary>
 internal static class RetryRule
 {
-    /// <summary>Milliseconds to wait before another try. Below zero: do not try again.</summary>
+    /// <summary>The trailer with the milliseconds to wait before a retry. A negative value forbids the retry.</summary>
     public const string PushbackTrailer = "grpc-retry-pushback-ms";
 
-    /// <param name="failure">How the call ended.</param>
-    /// <param name="wasReached">Whether the daemon has answered this command before. A daemon that never did is not running.</param>
-    /// <returns>The shortest wait; null when trying again is useless.</returns>
+    /// <param name="wasReached">Whether the daemon has responded earlier in this command. If it never did, it is not
+    /// running.</param>
+    /// <returns>The minimum delay, or null if a retry is pointless.</returns>
     public static TimeSpan? Wait(RpcException failure, bool wasReached)
     {
         var pushback = PushbackOf(failure);
@@ -25,7 +27,7 @@ internal static class RetryRule
         };
     }
 
-    /// <summary>Whether a stream that broke may be opened again. A reader that was too slow was disconnected, too.</summary>
+    /// <summary>Returns whether a broken stream may be reopened. This includes a disconnect for reading too slowly.</summary>
     public static bool IsPassing(RpcException failure, bool wasReached, CancellationToken stop) => !stop.IsCancellationRequested
         && (failure.StatusCode is StatusCode.ResourceExhausted or StatusCode.Aborted or StatusCode.Cancelled || Wait(failure, wasReached) is not null);
 

@@ -5,10 +5,13 @@ using Pryvd.Model;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>--since of lists, watches and logs: a time ago (10m), a moment (2026-12-21 14:00), or the position of an event (1:120:0).</summary>
+/// <summary>
+/// Parses --since for lists, watches and logs: a duration (10m), an absolute time (2026-12-21 14:00), or an event position
+/// (1:120:0).
+/// </summary>
 internal static class Since
 {
-    /// <summary>As many events as the cluster tells at once.</summary>
+    /// <summary>Maximum number of events that the daemon returns per call.</summary>
     public const int MostEvents = 1_000;
 
     public static Option<string> Option(string description)
@@ -18,16 +21,16 @@ internal static class Since
         {
             if (result.Tokens is [{ Value: var text }] && !IsMoment(text) && !EventPosition.TryParse(text, out _))
             {
-                result.AddError($"'{Clip.To(text, 80)}' is nothing to begin at: give a time ago, such as 10m, 24h or 7d, a moment, such as '2026-12-21 14:00', 14:00 or yesterday, or the position of an event, such as 1:120:0.");
+                result.AddError($"'{Clip.To(text, 80)}' is not a valid starting point: give a duration, such as 10m, 24h or 7d, a time, such as '2026-12-21 14:00', 14:00 or yesterday, or the position of an event, such as 1:120:0.");
             }
         });
         return option;
     }
 
-    /// <summary>--until, which takes the same but positions.</summary>
+    /// <summary>Creates --until, which accepts times but not positions.</summary>
     public static Option<string> Until(string description) => Moment("--until", description);
 
-    /// <summary>An option that takes a time ago or a moment.</summary>
+    /// <summary>Creates an option that accepts a duration or an absolute time.</summary>
     public static Option<string> Moment(string name, string description)
     {
         var option = new Option<string>(name) { Description = description, HelpName = "TIME" };
@@ -35,19 +38,19 @@ internal static class Since
         {
             if (result.Tokens is [{ Value: var text }] && !IsMoment(text))
             {
-                result.AddError($"'{Clip.To(text, 80)}' is no time for {name}: give a time ago, such as 10m, or a moment, such as '2026-12-21 14:00', 14:00 or yesterday.");
+                result.AddError($"'{Clip.To(text, 80)}' is not a valid time for {name}: give a duration, such as 10m, or a time, such as '2026-12-21 14:00', 14:00 or yesterday.");
             }
         });
         return option;
     }
 
-    /// <summary>The moment that was given, in milliseconds since 1970; null for a position or nothing.</summary>
+    /// <summary>Returns the given time in Unix milliseconds, or null if the value is a position or missing.</summary>
     public static long? MomentMs(Call call, string? given) =>
         given is not null && MomentText.TryParse(given, call.Terminal.Clock.GetUtcNow(), call.Terminal.Zone, out var moment) ? moment.ToUnixTimeMilliseconds() : null;
 
     private static bool IsMoment(string text) => MomentText.TryParse(text, DateTimeOffset.UnixEpoch, TimeZoneInfo.Utc, out _);
 
-    /// <summary>How long ago it was, also of a position; null when nothing was given.</summary>
+    /// <summary>Returns how long ago the given time or event position was, or null if the value is missing.</summary>
     public static async Task<TimeSpan?> AgeAsync(Call call, string? given)
     {
         if (given is null)
@@ -67,7 +70,7 @@ internal static class Since
             : throw new CliException(ExitCode.NotFound, $"There is no event at {given} or after it.", "'pryvd event list' shows the newest, with their positions");
     }
 
-    /// <summary>The position after which a watch begins; empty when nothing was given.</summary>
+    /// <summary>Returns the position after which a watch starts, or an empty string if the value is missing.</summary>
     public static async Task<string> PositionAsync(Call call, string? given)
     {
         if (MomentMs(call, given) is not { } moment)

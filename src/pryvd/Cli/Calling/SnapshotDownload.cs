@@ -7,7 +7,7 @@ namespace Pryvd.Cli.Calling;
 /// <summary>Downloads a snapshot into a file. The file appears complete, flushed and under its name, or not at all.</summary>
 internal sealed class SnapshotDownload(Call call, string path, bool overwrite)
 {
-    // Longest pause between two chunks. The whole may take as long as it needs.
+    // Maximum time between two chunks. The download as a whole has no timeout.
     private static readonly TimeSpan _silence = TimeSpan.FromSeconds(60);
 
     private readonly string _temporary = path + ".tmp";
@@ -19,7 +19,7 @@ internal sealed class SnapshotDownload(Call call, string path, bool overwrite)
             throw new CliException(ExitCode.Conflict, $"{path} exists already; nothing was written.", "give another name, or --yes to overwrite it");
         }
 
-        // Opened before the file is made, so that no file appears when no daemon runs.
+        // Open the stream before creating the file, so that no file appears if no daemon is running.
         using var silence = CancellationTokenSource.CreateLinkedTokenSource(call.Stop);
         silence.CancelAfter(call.Timeout ?? _silence);
         using var stream = call.Daemon.Snapshots.SaveSnapshot(new SaveSnapshotRequest(), new CallOptions(cancellationToken: silence.Token));
@@ -29,7 +29,7 @@ internal sealed class SnapshotDownload(Call call, string path, bool overwrite)
         }
         catch (Exception e) when (silence.IsCancellationRequested && !call.Stop.IsCancellationRequested && e is RpcException or OperationCanceledException)
         {
-            throw CliException.Failed("The daemon stopped sending the snapshot; nothing was written.", "allow more silence with --timeout");
+            throw CliException.Failed("The daemon stopped sending the snapshot; nothing was written.", "allow more time with --timeout");
         }
         finally
         {
@@ -47,7 +47,7 @@ internal sealed class SnapshotDownload(Call call, string path, bool overwrite)
             var chunk = chunks.Current;
             if (chunk.Offset != received)
             {
-                throw CliException.Failed($"The snapshot has a gap: {received} bytes came, and then those from {chunk.Offset} on.", "try again");
+                throw CliException.Failed($"The snapshot has a gap: after {received} bytes, the next chunk starts at offset {chunk.Offset}.", "try again");
             }
 
             await Append(chunk, received == 0);
@@ -57,7 +57,7 @@ internal sealed class SnapshotDownload(Call call, string path, bool overwrite)
 
         if (received != total)
         {
-            throw CliException.Failed($"The snapshot is cut off: {received} of {Math.Max(0, total)} bytes came; nothing was written.", "try again");
+            throw CliException.Failed($"The snapshot is truncated: received {received} of {Math.Max(0, total)} bytes; nothing was written.", "try again");
         }
 
         DurableFile.Flush(_temporary);

@@ -4,26 +4,28 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Instances for which the cluster can do nothing now, such as one that no node can take. What ends by itself soon, as a node that starts, is waited for.</summary>
+/// <summary>
+/// Tracks instances for which the cluster can currently do nothing, such as one that no node can take. Temporary causes, such as
+/// a starting node, do not count.
+/// </summary>
 internal sealed class StandingInstances(Call call)
 {
-    /// <summary>An instance has a node by then, or waits for something.</summary>
+    /// <summary>After this time an instance either has a node or is waiting for something.</summary>
     private static readonly TimeSpan Calm = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan Again = TimeSpan.FromSeconds(5);
 
-    /// <summary>The leader makes a plan for each answer.</summary>
+    /// <summary>Limited because the leader computes a plan for each query.</summary>
     private const int MostAsked = 10;
 
     private readonly WaitNotes _notes = new(call);
     private readonly Dictionary<string, (string Why, int Looks)> _known = new(StringComparer.Ordinal);
     private Deadline _next = Deadline.In(Calm);
 
-    /// <summary>What it has waited for at two looks in a row; null for nothing that needs a person.</summary>
+    /// <summary>Returns why the instance was blocked in two consecutive polls, or null if it does not need an operator.</summary>
     public string? Why(Instance instance) => _known.TryGetValue(KeyOf(instance), out var known) && known.Looks > 1 ? known.Why : null;
 
-    /// <param name="components">As they are now.</param>
-    /// <param name="before">Called before something is printed.</param>
+    /// <param name="before">Called before anything is printed.</param>
     public async Task Look(IEnumerable<Component> components, Action before)
     {
         if (!_next.IsOver)
@@ -47,9 +49,9 @@ internal sealed class StandingInstances(Call call)
         _next = Deadline.In(Again);
     }
 
-    /// <summary>Its node has no order yet that it could carry out.</summary>
+    /// <summary>Returns whether the instance has no current assignment that a node could carry out.</summary>
     private static bool IsForCluster(Instance instance, Component component) => instance.Node == "" || instance.State == ComponentText.Unknown || instance.SpecVersion < component.Version;
 
-    /// <summary>Instances of a component that have no node wait for the same.</summary>
+    /// <summary>Unplaced instances of one component share a key, because they wait for the same reason.</summary>
     private static string KeyOf(Instance instance) => instance.Node == "" ? instance.Id.Split('/')[0] : instance.Id;
 }

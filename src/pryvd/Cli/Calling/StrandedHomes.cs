@@ -5,7 +5,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Instances that lose their data with a node that leaves: no other node takes it up, and no other copy of them is healthy (S7). What runs on each node ends with this one.</summary>
+/// <summary>
+/// The instances that lose their data when a node is removed, because no other node takes the data and no other copy is healthy
+/// (S7). Components that run on every node are excluded.
+/// </summary>
 internal sealed class StrandedHomes
 {
     public static readonly StrandedHomes None = new();
@@ -20,30 +23,45 @@ internal sealed class StrandedHomes
 
     private string Names => Lines.Names([.. Lost.Select(instance => instance.Id)]);
 
-    /// <summary>Who loses what, and what would save it. It begins with a blank; empty when there are none, or when the state cannot be read.</summary>
+    /// <summary>
+    /// Describes which instances lose their data and how to prevent that. Starts with a space. Empty if there are none or the
+    /// state could not be read.
+    /// </summary>
     public string Warning => HomesWarning + (LastCopies.Length > 0 ? $" {LastCopies}" : "");
 
     /// <summary>Names the standbys and other copies that are the last of their instance; empty if there are none.</summary>
     public string LastCopies { get; private init; } = "";
 
     private string HomesWarning => Lost.Count == 0 ? ""
-        : $" {Lines.Names([.. Lost.Select(instance => $"{instance.Id} (last saved: {When(instance)})")])} {(Lost.Count == 1 ? "loses its" : "lose their")} data: it stays in that machine's data folder, in homes/, and no other node takes it up. "
-        + (IsSilent ? "What was not saved is on that machine's disk alone." : $"'pryvd component move {Lost[0].Id}' brings it to another node first, and 'pryvd backup create {string.Join(' ', Lost.Take(10).Select(instance => instance.Id))}' saves it.");
+        : $" {Lines.Names([.. Lost.Select(instance => $"{instance.Id} (last saved: {When(instance)})")])} {(Lost.Count == 1 ? "loses its" : "lose their")} data: it stays in that machine's data folder, in homes/, and no other node takes it over. "
+        + (IsSilent ? "Data that was not backed up exists only on that machine's disk." : $"'pryvd component move {Lost[0].Id}' moves it to another node first, and 'pryvd backup create {string.Join(' ', Lost.Take(10).Select(instance => instance.Id))}' saves it.");
 
-    /// <summary>Once the node is gone: what brings them back. It begins with a blank.</summary>
+    /// <summary>Describes how to recover the instances after the node was removed. Starts with a space.</summary>
     public async Task<string> WayBack()
     {
         var kept = Lost.Count == 0 ? null : (await Pages.All(Asked!, new ListComponentsRequest())).Components.SelectMany(component => component.Instances)
             .FirstOrDefault(instance => LostHome.HasNewer(instance.Detail) && Lost.Any(lost => lost.Id == instance.Id));
-        return kept is null ? FromBackup : $" {kept.Id} has no data now: {kept.Detail}.{(Lost.Count > 1 ? " 'pryvd component list' shows what else has none." : "")}";
+        return kept is null ? FromBackup : $" {kept.Id} has no data now: {kept.Detail}.{(Lost.Count > 1 ? " 'pryvd component list' shows the other instances without data." : "")}";
     }
 
-    private string FromBackup => Lost.Count == 0 ? ""
-        : Lost.Any(instance => instance.SavedMs > 0) ? $" {Names} {(Lost.Count == 1 ? "has" : "have")} no data now: 'pryvd backup restore --lost' brings the last backups to other nodes."
-        : $" {Names} {(Lost.Count == 1 ? "has" : "have")} no data now, and there is no backup: 'pryvd component explain {Lost[0].Id}' says what brings it back.";
+    private string FromBackup
+    {
+        get
+        {
+            if (Lost.Count == 0)
+            {
+                return "";
+            }
 
-    /// <param name="call">Used to read this node's own copy of the state, which answers without a leader.</param>
-    /// <param name="node">Name or id; null for this node.</param>
+            var noData = $" {Names} {(Lost.Count == 1 ? "has" : "have")} no data now";
+            return Lost.Any(instance => instance.SavedMs > 0)
+                ? $"{noData}: 'pryvd backup restore --lost' restores the last backups on other nodes."
+                : $"{noData}, and there is no backup: 'pryvd component explain {Lost[0].Id}' shows how to recover it.";
+        }
+    }
+
+    /// <param name="call">Used for stale reads, which work without a leader.</param>
+    /// <param name="node">Name or id of the node, or null for this node.</param>
     public static async Task<StrandedHomes> Find(Call call, string? node)
     {
         try

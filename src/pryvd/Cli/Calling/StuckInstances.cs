@@ -3,20 +3,25 @@ using Pryvd.Cli.Printing;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Instances that have needed a person for a while. A crash loop is no reason to wait for minutes.</summary>
+/// <summary>
+/// Tracks instances that have needed an operator for a while, so that a command does not wait minutes on a crash loop.
+/// </summary>
 internal sealed class StuckInstances(TimeProvider clock)
 {
     private const string Refused = "template_refused";
 
-    /// <summary>Something that it needs may have been applied with it, and be late.</summary>
+    /// <summary>Allows for a dependency that was applied at the same time and is slow to start.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    /// <summary>Of those that nothing applied with them can help: what is known of one may be of the run before.</summary>
+    /// <summary>
+    /// For failures that no dependency can fix. The delay is needed only because the status may belong to the previous run.
+    /// </summary>
     private static readonly TimeSpan Doubt = TimeSpan.FromSeconds(3);
 
     private readonly Dictionary<string, long> _since = new(StringComparer.Ordinal);
 
-    /// <param name="missing">All that are not well. Between two crashes one is started, which does not make it well.</param>
+    /// <param name="missing">All unhealthy instances. An instance that is starting between two crashes still counts as
+    /// unhealthy.</param>
     public void Look(List<Instance> missing)
     {
         _since.Keys.Except(missing.Where(instance => !instance.Outdated).Select(instance => instance.Id)).ToList().ForEach(id => _since.Remove(id));

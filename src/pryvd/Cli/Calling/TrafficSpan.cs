@@ -5,7 +5,7 @@ using Pryvd.Cli.Printing;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>The requests of host names over the last hour or day, as `pryvd traffic --since` shows them.</summary>
+/// <summary>Prints the requests per host name over the last hour or day, for `pryvd traffic --since`.</summary>
 internal static class TrafficSpan
 {
     public static readonly TimeSpan Longest = TimeSpan.FromDays(1);
@@ -25,7 +25,7 @@ internal static class TrafficSpan
         call.Output.Print(new JsonObject { ["hosts"] = JsonText.Array(hosts, Shape), ["missing"] = JsonText.Array(reply.Missing, name => JsonValue.Create(name)) }, table, "no proxy has logged a request in that time; its component file names the log under 'traffic'.");
         if (reply.Missing.Count > 0)
         {
-            Report.Note(call.Terminal, $"What {Lines.Names(reply.Missing)} measured is missing here: these nodes did not answer.");
+            Report.Note(call.Terminal, $"The metrics of {Lines.Names(reply.Missing)} are missing: these nodes did not answer.");
         }
     }
 
@@ -45,7 +45,10 @@ internal static class TrafficSpan
         ["slowest_at"] = host.SlowestMs == 0 ? null : Times.Rfc3339(host.SlowestMs),
     };
 
-    /// <summary>Times are means over the steps, each with the weight of its requests. The slowest step is that whose 95 % took longest.</summary>
+    /// <summary>
+    /// Latencies are averaged over the time steps, weighted by requests. The slowest step is the one with the highest 95th
+    /// percentile.
+    /// </summary>
     private sealed class HostSpan
     {
         public HostSpan(SubjectFigures figures, GetFiguresReply reply, int steps)

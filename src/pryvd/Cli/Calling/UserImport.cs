@@ -5,8 +5,11 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Adds the users of a list, a thousand with each request and several requests at a time. What a broken import has added is found again by the next one.</summary>
-/// <param name="like">What holds for all of them.</param>
+/// <summary>
+/// Adds the users in a list, in batches of a thousand with several requests in flight. An interrupted import can be repeated,
+/// because existing users are skipped.
+/// </summary>
+/// <param name="like">The request fields that apply to all users.</param>
 internal sealed class UserImport(Call call, AddUsersRequest like)
 {
     private const int Batch = 1_000;
@@ -22,7 +25,8 @@ internal sealed class UserImport(Call call, AddUsersRequest like)
     private long _known;
     private int _line;
 
-    /// <param name="file">A path, or - for standard input. Each line has a name, and the instance where the data of the user is already, if there is some.</param>
+    /// <param name="file">A path, or - for standard input. Each line has a name, optionally followed by the instance that already
+    /// holds the user's data.</param>
     public async Task Run(string file)
     {
         var name = file == "-" ? "standard input" : file;
@@ -61,7 +65,7 @@ internal sealed class UserImport(Call call, AddUsersRequest like)
         return new FileStream(file, FileMode.Open, FileAccess.Read);
     }
 
-    /// <summary>Also as spreadsheets save it, with commas or semicolons and in quotes.</summary>
+    /// <summary>Parses a line. Also accepts spreadsheet exports with commas, semicolons and quotes.</summary>
     private NewUser? Read(string line, string file)
     {
         var words = line.Split(Separators, StringSplitOptions.RemoveEmptyEntries).Select(word => word.Trim('"')).ToList();
@@ -70,10 +74,10 @@ internal sealed class UserImport(Call call, AddUsersRequest like)
             return null;
         }
 
-        var problem = words.Count > 2 ? "there are more words than a name and an instance" : "";
+        var problem = words.Count > 2 ? "expected only a name and an instance" : "";
         if (problem.Length > 0 || UserName.Parse(words[0], out problem) is null)
         {
-            throw CliException.Failed($"{file}, line {_line}: {problem}. {_added + _known} users before it are in place.", "mend the line and give the command again; it goes on where it was");
+            throw CliException.Failed($"{file}, line {_line}: {problem}. {_added + _known} users before it are in place.", "fix the line and run the command again; users that were already added are skipped");
         }
 
         return new NewUser { Name = words[0], Instance = words.ElementAtOrDefault(1) ?? "" };
@@ -97,7 +101,7 @@ internal sealed class UserImport(Call call, AddUsersRequest like)
             _known += reply.Users.Count(user => user.Known);
             _added += reply.Users.Count(user => !user.Known);
             _elsewhere.AddRange(users.Zip(reply.Users).Where(item => item.First.Instance.Length > 0 && item.First.Instance != item.Second.Instance)
-                .Take(MostNamed + 1 - Math.Min(_elsewhere.Count, MostNamed)).Select(item => $"{item.First.Name} lives in {item.Second.Instance}, not in {item.First.Instance}"));
+                .Take(MostNamed + 1 - Math.Min(_elsewhere.Count, MostNamed)).Select(item => $"{item.First.Name} is in {item.Second.Instance}, not in {item.First.Instance}"));
             if (call.Terminal.Colours && !call.Output.IsJson)
             {
                 call.Terminal.Error.Write($"\r\u001b[K{_added + _known} users");
@@ -112,7 +116,7 @@ internal sealed class UserImport(Call call, AddUsersRequest like)
             call.Terminal.Error.Write("\r\u001b[K");
         }
 
-        var known = _known == 0 ? "" : $"; {_known} were known before and stay where they are";
+        var known = _known == 0 ? "" : $"; {_known} already existed and stay where they are";
         call.Output.Print(new JsonObject { ["added"] = _added, ["known"] = _known }, $"{_added} users are added{known}.");
         if (_elsewhere.Count > 0)
         {

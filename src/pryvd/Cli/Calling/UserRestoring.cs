@@ -7,28 +7,28 @@ using Pryvd.Operations;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Brings the data of one user back. Somebody is asked first where that takes the place of other data.</summary>
+/// <summary>Restores one user's data. Asks for confirmation if this replaces existing data.</summary>
 internal sealed class UserRestoring(Call call, string user, SavedCopy copy)
 {
     private readonly string _component = BackupJob.UserOf(copy.Subject)!.Value.Component;
 
-    /// <param name="yes">Whether nobody is asked.</param>
-    /// <param name="cause">Why, for the job.</param>
-    /// <param name="detach">Whether to return at once.</param>
+    /// <param name="yes">Skips the confirmation.</param>
+    /// <param name="cause">The reason recorded in the job.</param>
+    /// <param name="detach">Whether to return without waiting.</param>
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync(bool yes, string cause, bool detach)
     {
         if (await HomeAsync() is { } home)
         {
             var time = call.Output.Time(copy.Time.ToUnixTimeMilliseconds());
-            await Question.Confirm(call, yes, $"{Visible.Of(user)} gets the data of {time} in {home}. What is there now is saved as another backup first.");
+            await Question.Confirm(call, yes, $"The data of {Visible.Of(user)} in {home} is replaced by the backup from {time}. The current data is saved as another backup first.");
         }
 
         var request = new RestoreBackupRequest { User = user, Component = _component, Copy = copy.Id, Cause = cause };
         return await JobStart.FollowAsync(call, await BackupRestore.SendAsync(call, request), detach, $"restores {Visible.Of(user)}");
     }
 
-    /// <returns>Null for a user whom the cluster does not know.</returns>
+    /// <returns>The user's instance, or null if the user does not exist.</returns>
     private async Task<string?> HomeAsync()
     {
         try

@@ -6,16 +6,16 @@ using Pryvd.Cli.Verbs;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Sets many variables in as few requests as the cluster takes. Each is set whole or not at all.</summary>
+/// <summary>Sets many variables in as few requests as the limits allow. Each request is atomic.</summary>
 internal sealed class VarImporting(Call call)
 {
-    /// <summary>Fits into one command of the log with everything that goes with it.</summary>
+    /// <summary>Small enough to fit into one replicated command, including its overhead.</summary>
     private const int MostBytes = 3 << 20;
 
-    /// <summary>What a variable takes beside its texts, in bytes or more.</summary>
+    /// <summary>Upper bound for the bytes that a variable needs in addition to its key, scope and value.</summary>
     private const int Frame = 200;
 
-    /// <returns>The answer to the last request, and how many there were.</returns>
+    /// <returns>The reply to the last request, and the number of requests.</returns>
     public async Task<(WriteReply Reply, int Requests)> RunAsync(IReadOnlyList<VarAssignment> assignments)
     {
         var requests = Requests(assignments).ToList();
@@ -33,7 +33,7 @@ internal sealed class VarImporting(Call call)
         {
             if (sent > 0 && sent < requests.Count)
             {
-                Report.Note(call.Terminal, $"only the first {set} of {assignments.Count} variables are known to be set; give the command again to set all.");
+                Report.Note(call.Terminal, $"only the first {set} of {assignments.Count} variables are known to be set; run the command again to set all.");
             }
         }
 

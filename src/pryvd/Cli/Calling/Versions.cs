@@ -4,7 +4,7 @@ using Pryvd.Cli.Printing;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>The versions that are kept of a component.</summary>
+/// <summary>Reads the retained versions of a component.</summary>
 internal static class Versions
 {
     public static Option<long?> Option(string name, string description) => new(name) { Description = description, HelpName = "V" };
@@ -12,7 +12,7 @@ internal static class Versions
     public static Task<GetComponentHistoryReply> Read(Call call, string component, ReadMode mode) => call.Read(options =>
         call.Daemon.Components.GetComponentHistoryAsync(new GetComponentHistoryRequest { Name = component, Mode = mode }, options));
 
-    /// <exception cref="CliException">It is not kept.</exception>
+    /// <exception cref="CliException">The version is not retained.</exception>
     public static ComponentVersion Find(GetComponentHistoryReply history, string component, long version) =>
         history.Versions.FirstOrDefault(item => item.Version == version)
         ?? throw new CliException(

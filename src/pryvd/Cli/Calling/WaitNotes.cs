@@ -4,16 +4,19 @@ using Pryvd.Cli.Printing;
 
 namespace Pryvd.Cli.Calling;
 
-/// <summary>Tells a person who waits for instances what those wait for, as the leader's plan has it: once, and again when that changes.</summary>
+/// <summary>
+/// Tells a waiting user what instances are waiting for, according to the leader's plan. Each reason is printed once, and again
+/// only when it changes.
+/// </summary>
 internal sealed class WaitNotes(Call call)
 {
     private const int MostAtOnce = 3;
 
     private readonly Dictionary<string, string> _said = new(StringComparer.Ordinal);
 
-    /// <param name="ids">Of the instances. The first few are told of.</param>
-    /// <param name="standing">How they stand, such as "has no node yet".</param>
-    /// <param name="before">Called before something is printed.</param>
+    /// <param name="ids">The instance ids. Only the first few are explained.</param>
+    /// <param name="standing">Their state, such as "has no node yet".</param>
+    /// <param name="before">Called before anything is printed.</param>
     public async Task Tell(IEnumerable<string> ids, string standing, Action? before = null)
     {
         foreach (var id in ids.Take(MostAtOnce).ToList())
@@ -33,7 +36,7 @@ internal sealed class WaitNotes(Call call)
         }
     }
 
-    /// <summary>What the instance waits for, and whether nothing that the cluster does by itself ends that soon.</summary>
+    /// <summary>Returns what the instance is waiting for, and whether an operator must intervene.</summary>
     public async Task<(string Text, bool NeedsPerson)> Why(string id)
     {
         try
@@ -43,7 +46,7 @@ internal sealed class WaitNotes(Call call)
         }
         catch (RpcException e) when (!call.Stop.IsCancellationRequested)
         {
-            return ($"nobody can say why now: {e.Status.Detail}", false);
+            return ($"the reason is not available: {e.Status.Detail}", false);
         }
     }
 }

@@ -6,10 +6,10 @@ using Pryvd.Rpc;
 namespace Pryvd.Cli.Calling;
 
 /// <summary>
-/// Follows a stream through restarts of the daemon, always continuing from the last position that was printed. It ends after --timeout, on a
-/// permanent failure, on Ctrl-C, or when the daemon is out of reach for PRYVD_TIMEOUT.
+/// Follows a stream across daemon restarts, resuming from the last printed position. Ends after --timeout, on a permanent
+/// failure, on Ctrl-C, or when the daemon has been unreachable for PRYVD_TIMEOUT.
 /// </summary>
-/// <param name="isQuiet">Whether another watch beside it reports breaks.</param>
+/// <param name="isQuiet">Suppresses notes about disconnects, because a parallel watch reports them.</param>
 internal sealed class Watch(Call call, bool isQuiet = false)
 {
     private static readonly TimeSpan RefusalComesWithin = TimeSpan.FromMilliseconds(100);
@@ -20,9 +20,8 @@ internal sealed class Watch(Call call, bool isQuiet = false)
     private bool _wasReached;
 
     /// <param name="open">Opens the stream after a position.</param>
-    /// <param name="since">The first position; empty for the beginning of the stream.</param>
-    /// <param name="positionOf">The position after an item; empty to keep the one before.</param>
-    /// <param name="print">Prints one item.</param>
+    /// <param name="since">The initial position, or empty for the start of the stream.</param>
+    /// <param name="positionOf">Returns the position after an item, or empty to keep the previous one.</param>
     public async Task Follow<T>(
         Func<string, CallOptions, AsyncServerStreamingCall<T>> open, string since, Func<T, string> positionOf, Action<T> print)
         where T : class
@@ -60,10 +59,13 @@ internal sealed class Watch(Call call, bool isQuiet = false)
         }
     }
 
-    // The deadline of a call may expire a moment earlier than this clock says.
+    // Allow a margin, because the gRPC deadline may expire slightly earlier than this clock indicates.
     private bool IsOver => _end?.Left <= TimeSpan.FromMilliseconds(50);
 
-    /// <summary>A refused call has headers too. Its first read fails at once, while that of a running watch waits for news.</summary>
+    /// <summary>
+    /// Waits briefly to see whether the watch was accepted. A rejected call also returns headers, but its first read fails
+    /// immediately.
+    /// </summary>
     private async Task Begin(Task first, Task headers)
     {
         await headers;
@@ -79,7 +81,7 @@ internal sealed class Watch(Call call, bool isQuiet = false)
         _wasReached = true;
         if (_silentSince is not null && !isQuiet)
         {
-            Report.Note(call.Terminal, "the daemon is back; going on.");
+            Report.Note(call.Terminal, "the daemon is back; resuming.");
         }
 
         (_silentSince, _break) = (null, null);
@@ -96,8 +98,8 @@ internal sealed class Watch(Call call, bool isQuiet = false)
         if (_silentSince is null && !isQuiet)
         {
             var patience = call.Timeout is { } timeout ? $"for {DurationText.Of(timeout)}" : "until Ctrl-C";
-            var reason = LostCall.Is(e) ? "the daemon went away" : e.Status.Detail;
-            Report.Note(call.Terminal, $"the watch was cut ({reason}); trying again {patience}.");
+            var reason = LostCall.Is(e) ? "lost the connection to the daemon" : e.Status.Detail;
+            Report.Note(call.Terminal, $"the watch was interrupted ({reason}); retrying {patience}.");
         }
 
         _break = e;

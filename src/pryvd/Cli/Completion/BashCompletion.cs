@@ -1,6 +1,9 @@
 namespace Pryvd.Cli.Completion;
 
-/// <summary>Walks down the tree of commands with the words so far, then offers the next ones, files, or names that the cluster knows.</summary>
+/// <summary>
+/// Generates the bash completion script. The script follows the typed words through the command tree, then offers subcommands,
+/// options, files or names from the cluster.
+/// </summary>
 internal static class BashCompletion
 {
     public static string Script(CompletionWords words) => ShellText.Script(

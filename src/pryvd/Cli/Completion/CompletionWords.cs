@@ -2,15 +2,19 @@ using System.CommandLine;
 
 namespace Pryvd.Cli.Completion;
 
-/// <summary>The words that may follow each command, taken from the tree. The scripts contain them, so that Tab starts a program only for names that the cluster knows.</summary>
+/// <summary>
+/// The words that may follow each command, taken from the command tree. They are embedded in the scripts, so that Tab runs pryvd
+/// only to fetch names from the cluster.
+/// </summary>
 internal sealed record CompletionWords(IReadOnlyList<CompletionWords.Place> Places)
 {
-    /// <summary>A command by its path ("" for the root, "var set"), the commands below it and its options.</summary>
-    /// <param name="Takes">What each of its arguments names (<see cref="NameKinds"/>). The last stands for all further ones.</param>
+    /// <summary>A command's path ("" for the root, "var set"), subcommands and options.</summary>
+    /// <param name="Takes">The kind of each argument (<see cref="NameKinds"/>). The last kind also applies to all further
+    /// arguments.</param>
     public sealed record Place(string Path, IReadOnlyList<Word> Commands, IReadOnlyList<Word> Options, IReadOnlyList<string> Takes);
 
-    /// <summary>A word, its meaning, and its possible values if they are few.</summary>
-    /// <param name="Names">What the value of an option names (<see cref="NameKinds"/>); null for an option without one.</param>
+    /// <summary>A subcommand or option, its description, and its allowed values if they are a fixed set.</summary>
+    /// <param name="Names">The kind of the option's value (<see cref="NameKinds"/>), or null if it takes no value.</param>
     public sealed record Word(string Text, string Description, string? Names, IReadOnlyList<string> Values);
 
     public static CompletionWords Of(RootCommand root)
@@ -44,7 +48,9 @@ internal sealed record CompletionWords(IReadOnlyList<CompletionWords.Place> Plac
         return command.Arguments.LastOrDefault()?.Arity.MaximumNumberOfValues > 1 ? kinds : [.. kinds, NameKinds.None];
     }
 
-    /// <summary>With its short form if it takes a value, which is no word of the command then.</summary>
+    /// <summary>
+    /// Includes the aliases of an option that takes a value, so that the script does not mistake the value for a subcommand.
+    /// </summary>
     private static IEnumerable<Word> OfOption(Option option, string path)
     {
         var takesValue = option.ValueType != typeof(bool) && option.Arity.MaximumNumberOfValues > 0;

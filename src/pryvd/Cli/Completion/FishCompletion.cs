@@ -2,7 +2,9 @@ using System.Text;
 
 namespace Pryvd.Cli.Completion;
 
-/// <summary>One line for each word, with the position where it is valid.</summary>
+/// <summary>
+/// Generates the fish completion script: one line per word, with the condition under which the word is offered.
+/// </summary>
 internal static class FishCompletion
 {
     private const string Head = $$"""

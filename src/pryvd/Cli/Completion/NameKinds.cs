@@ -1,6 +1,9 @@
 namespace Pryvd.Cli.Completion;
 
-/// <summary>What a word of the command line names. The words of the help tell it, so that a new verb is completed like the others.</summary>
+/// <summary>
+/// The kinds of values that completion can offer. The kind is derived from the placeholder in the help, so new verbs are
+/// completed automatically.
+/// </summary>
 internal static class NameKinds
 {
     /// <summary>The hidden verb that prints names.</summary>
@@ -14,15 +17,15 @@ internal static class NameKinds
     public const string Variables = "variables";
     public const string Contexts = "contexts";
 
-    /// <summary>The shell completes these by itself.</summary>
+    /// <summary>File names, which the shell completes itself.</summary>
     public const string Files = "files";
 
-    /// <summary>Free text, numbers and names that are new.</summary>
+    /// <summary>No completion: free text, numbers and new names.</summary>
     public const string None = "none";
 
     /// <param name="verb">Path of the verb, such as "context use".</param>
     /// <param name="symbol">The option, or empty for an argument.</param>
-    /// <param name="word">What the help calls the value.</param>
+    /// <param name="word">The value's placeholder in the help.</param>
     public static string Of(string verb, string symbol, string? word) => (word, verb, symbol) switch
     {
         ("FILE" or "PATH" or "DIR" or "PLACE", _, _) => Files,

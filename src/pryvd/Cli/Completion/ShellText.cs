@@ -3,15 +3,17 @@ namespace Pryvd.Cli.Completion;
 /// <summary>The shared part of the scripts for the three shells.</summary>
 internal static class ShellText
 {
-    /// <summary>Without a way to ask for a password: the person has only typed Tab.</summary>
+    /// <summary>Environment that keeps ssh from prompting for a password during tab completion.</summary>
     public const string Silently = "SSH_ASKPASS=false SSH_ASKPASS_REQUIRE=force";
 
-    /// <summary>The script for bash or zsh: what can be typed at a place, what an option takes, names that the cluster knows, and then how the shell walks there.</summary>
-    /// <param name="head">The first lines.</param>
-    /// <param name="words">All that can be typed.</param>
-    /// <param name="offers">How the shell keeps the commands and options of a place.</param>
-    /// <param name="list">How the shell writes a list of words.</param>
-    /// <param name="walk">The rest.</param>
+    /// <summary>
+    /// Builds the script for bash or zsh: functions for the words of each command, the values of options and the names from the
+    /// cluster, followed by the shell-specific completion function.
+    /// </summary>
+    /// <param name="head">The first lines of the script.</param>
+    /// <param name="offers">Formats the assignment of a command's subcommands and options.</param>
+    /// <param name="list">Formats a list of words for the shell.</param>
+    /// <param name="walk">The shell-specific completion function.</param>
     public static string Script(string head, CompletionWords words, Func<CompletionWords.Place, string> offers, Func<string, string> list, string walk) => $$"""
         {{head}}
         _pryvd_words() {
@@ -33,9 +35,11 @@ internal static class ShellText
         {{walk}}
         """;
 
-    /// <summary>The branches of a case over a place and an option, for options that take a value; those that mean the same everywhere come last.</summary>
-    /// <param name="words">All that can be typed.</param>
-    /// <param name="list">How the shell writes a list of words.</param>
+    /// <summary>
+    /// Builds the case branches for options that take a value. Command-specific branches come first, then each option's most
+    /// common meaning as a wildcard.
+    /// </summary>
+    /// <param name="list">Formats a list of words for the shell.</param>
     private static string Valued(CompletionWords words, Func<string, string> list)
     {
         var all = words.Places.SelectMany(place => place.Options.Where(word => word.Names is not null).Select(word => (place.Path, word.Text, Does: Does(word, list)))).ToList();

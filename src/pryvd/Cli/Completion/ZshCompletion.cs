@@ -1,6 +1,6 @@
 namespace Pryvd.Cli.Completion;
 
-/// <summary>Like bash's, with descriptions.</summary>
+/// <summary>Generates the zsh completion script, which works like the bash script but also shows descriptions.</summary>
 internal static class ZshCompletion
 {
     public static string Script(CompletionWords words) => ShellText.Script(

@@ -4,16 +4,16 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Contexts;
 
-/// <summary>Where a daemon is reached: at a socket of this machine, or of another one over ssh.</summary>
-/// <param name="Socket">Absolute path of the daemon's socket, there.</param>
-/// <param name="Host">Null for this machine.</param>
-/// <param name="User">Null for the one that ssh takes.</param>
-/// <param name="Port">Null for the one that ssh takes.</param>
+/// <summary>The address of a daemon: a local socket, or a socket on another machine that is reached over ssh.</summary>
+/// <param name="Socket">Absolute path of the socket on the daemon's machine.</param>
+/// <param name="Host">Null for the local machine.</param>
+/// <param name="User">Null for ssh's default.</param>
+/// <param name="Port">Null for ssh's default.</param>
 internal sealed partial record ContextAddress(string Socket, string? Host = null, string? User = null, int? Port = null)
 {
     public const string Forms = "ssh://[USER@]HOST[:PORT][/SOCKET], or the path of a socket";
 
-    /// <summary>Null for what is neither.</summary>
+    /// <summary>Returns null if the text is neither a socket path nor an ssh URL.</summary>
     public static ContextAddress? Parse(string text)
     {
         if (text.StartsWith('/') && !text.Any(char.IsControl))
@@ -30,7 +30,7 @@ internal sealed partial record ContextAddress(string Socket, string? Host = null
             port.Length > 0 ? int.Parse(port, CultureInfo.InvariantCulture) : null);
     }
 
-    /// <summary>Names that begin with a hyphen would be options of ssh.</summary>
+    /// <summary>User and host names must not start with a hyphen, because ssh would read them as options.</summary>
     [GeneratedRegex(@"\Assh://(?:(?<user>\w[\w.-]*)@)?(?<host>\w[\w.-]*|\[[0-9a-fA-F:.]+\])(?::(?<port>[1-9]\d{0,4}))?(?<socket>/[^\p{C}:]*)?\z")]
     private static partial Regex Ssh();
 }

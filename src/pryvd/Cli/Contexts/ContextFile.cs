@@ -5,23 +5,25 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Contexts;
 
-/// <summary>The clusters that a person works with, by names of their own, and which one commands go to. Kept in the person's own configuration.</summary>
+/// <summary>
+/// The user's named clusters and the one that commands currently go to. Stored in the user's configuration folder.
+/// </summary>
 internal sealed class ContextFile
 {
-    /// <summary>The daemon of this machine; it is always there.</summary>
+    /// <summary>The built-in context for the local daemon.</summary>
     public const string Default = "default";
 
     private readonly string? _path;
 
     private ContextFile(string? path, string current, SortedDictionary<string, string> addresses) => (_path, Current, Addresses) = (path, current, addresses);
 
-    /// <summary>The name of the one that is used.</summary>
+    /// <summary>The name of the context in use.</summary>
     public string Current { get; set; }
 
-    /// <summary>By name, without <see cref="Default"/>.</summary>
+    /// <summary>The address of each context by name, excluding <see cref="Default"/>.</summary>
     public SortedDictionary<string, string> Addresses { get; }
 
-    /// <summary>What was kept, or nothing.</summary>
+    /// <summary>Reads the file. Returns an empty set of contexts if it does not exist.</summary>
     public static ContextFile Read(Terminal terminal)
     {
         var path = PathOf(terminal);
@@ -38,7 +40,7 @@ internal sealed class ContextFile
         }
         catch (Exception damage) when (damage is JsonException or InvalidOperationException or NullReferenceException)
         {
-            throw CliException.Failed($"{path} is not as 'pryvd context' writes it: {damage.Message}", "delete it, and add the contexts again; --socket does without it");
+            throw CliException.Failed($"{path} is not a valid context file: {damage.Message}", "delete it and add the contexts again; --socket works without it");
         }
     }
 
@@ -50,7 +52,7 @@ internal sealed class ContextFile
         DurableFile.Write(path, Encoding.UTF8.GetBytes(text.ToJsonString(new JsonSerializerOptions { WriteIndented = true }) + "\n"), ClosedFile.Owner);
     }
 
-    /// <exception cref="CliException">There is none of this name.</exception>
+    /// <exception cref="CliException">No context has this name.</exception>
     public ContextAddress Find(string name)
     {
         if (name == Default)
@@ -62,10 +64,20 @@ internal sealed class ContextFile
     }
 
     public CliException Unknown(string name) => new(
-        ExitCode.NotFound, $"There is no context '{Printing.Visible.Of(name)}'.{Model.Nearest.Hint(name, Addresses.Keys.Append(Default))}", "'pryvd context list' names them; 'pryvd context add' makes one");
+        ExitCode.NotFound, $"There is no context '{Printing.Visible.Of(name)}'.{Model.Nearest.Hint(name, Addresses.Keys.Append(Default))}", "'pryvd context list' shows the contexts; 'pryvd context add' creates one");
 
-    private static string? PathOf(Terminal terminal) => OperatingSystem.IsWindows() && terminal.Environment("APPDATA") is { Length: > 0 } data ? Path.Combine(data, "pryvd", "contexts.json")
-        : terminal.Environment("XDG_CONFIG_HOME") is { Length: > 0 } folder ? Path.Combine(folder, "pryvd/contexts.json")
-        : terminal.Environment("HOME") is { Length: > 0 } home ? Path.Combine(home, ".config/pryvd/contexts.json")
-        : null;
+    private static string? PathOf(Terminal terminal)
+    {
+        if (OperatingSystem.IsWindows() && terminal.Environment("APPDATA") is { Length: > 0 } data)
+        {
+            return Path.Combine(data, "pryvd", "contexts.json");
+        }
+
+        if (terminal.Environment("XDG_CONFIG_HOME") is { Length: > 0 } folder)
+        {
+            return Path.Combine(folder, "pryvd/contexts.json");
+        }
+
+        return terminal.Environment("HOME") is { Length: > 0 } home ? Path.Combine(home, ".config/pryvd/contexts.json") : null;
+    }
 }

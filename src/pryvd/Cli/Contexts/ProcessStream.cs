@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Pryvd.Cli.Contexts;
 
-/// <summary>The standard streams of a program as one connection, which ends the program when it is closed.</summary>
+/// <summary>Exposes the standard input and output of a process as one stream. Disposing the stream kills the process.</summary>
 internal sealed class ProcessStream(Process program) : Stream
 {
     private readonly Stream _from = program.StandardOutput.BaseStream;
@@ -33,7 +33,9 @@ internal sealed class ProcessStream(Process program) : Stream
         _to.Flush();
     }
 
-    /// <summary>Flushes, too: a program's streams have a buffer on Windows, and HTTP expects none.</summary>
+    /// <summary>
+    /// Also flushes, because process streams are buffered on Windows and the HTTP client expects an unbuffered stream.
+    /// </summary>
     public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
         await _to.WriteAsync(buffer, cancellationToken);

@@ -4,22 +4,19 @@ using Pryvd.Cli.Calling;
 
 namespace Pryvd.Cli.Contexts;
 
-/// <summary>Waits for a login on another machine.</summary>
+/// <summary>Waits for an ssh login to complete.</summary>
 internal static class SshLogin
 {
-    /// <summary>What runs there says this line first.</summary>
+    /// <summary>The line that the remote command prints first.</summary>
     public const string Ready = "pryvd-is-connected";
 
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(10);
 
-    /// <summary>Returns when the way leads there. Questions and errors of ssh go to the terminal.</summary>
-    /// <param name="ssh">Just started; it is ended when this fails.</param>
-    /// <param name="host">The other machine.</param>
-    /// <param name="terminal">Of the person.</param>
-    /// <param name="timeout">Null to wait as long as ssh does, which may ask something first.</param>
-    /// <param name="isThere">Asked after the login.</param>
-    /// <param name="stop">Gives up.</param>
-    /// <exception cref="CliException">It does not.</exception>
+    /// <summary>Returns once the connection is ready. Prompts and errors of ssh go to the terminal.</summary>
+    /// <param name="ssh">The newly started process, which is killed on timeout or cancellation.</param>
+    /// <param name="timeout">Null to wait as long as ssh does, which may include a prompt.</param>
+    /// <param name="isThere">An additional check after the login.</param>
+    /// <exception cref="CliException">The connection could not be established.</exception>
     public static void Wait(Process ssh, string host, Terminal terminal, TimeSpan? timeout, Func<bool> isThere, CancellationToken stop)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -31,8 +28,8 @@ internal static class SshLogin
 
         stop.ThrowIfCancellationRequested();
         throw end.IsCancellationRequested
-            ? CliException.Failed($"ssh has not reached {host} in time.", "allow more with --timeout")
-            : CliException.Failed($"ssh does not reach {host}, or may not lead to a socket there; it says why above.", $"see whether 'ssh {host} pryvd status' works");
+            ? CliException.Failed($"ssh has not reached {host} in time.", "allow more time with --timeout")
+            : CliException.Failed($"ssh cannot reach {host}, or may not forward to a socket there; see its error above.", $"see whether 'ssh {host} pryvd status' works");
     }
 
     private static bool Reaches(Process ssh, Action sayWaiting, CancellationToken end)
@@ -42,10 +39,13 @@ internal static class SshLogin
         return SaysReady(ssh.StandardOutput.BaseStream);
     }
 
-    /// <summary>A login may greet first, also without ending its line, as one that sets the title of a window. What follows the line is not ours, so nothing of it is read.</summary>
+    /// <summary>
+    /// Reads up to the ready line. A login may first print a banner, possibly without a newline, such as an escape sequence for
+    /// the window title. Bytes after the ready line belong to the connection and are not consumed.
+    /// </summary>
     private static bool SaysReady(Stream output)
     {
-        // Its end is enough.
+        // Only the end of each line is kept.
         var line = new StringBuilder();
         for (int read; (read = output.ReadByte()) >= 0;)
         {

@@ -5,12 +5,13 @@ using System.Globalization;
 namespace Pryvd.Cli.Contexts;
 
 /// <summary>
-/// Reaches the daemon's socket of another machine through the standard streams of the person's ssh. That is for Windows, whose ssh can lead no socket here, and where a
-/// port would be open to everybody on the machine. Each connection has an ssh of its own, at whose other end pryvd joins the streams with the socket.
+/// Reaches a remote daemon's socket through the standard streams of ssh. Used on Windows, where ssh cannot forward a Unix socket
+/// and a TCP port would be open to all local users. Each connection runs its own ssh, and pryvd on the remote side connects the
+/// streams to the socket.
 /// </summary>
 internal sealed class SshPipe : IDisposable
 {
-    /// <summary>The command there.</summary>
+    /// <summary>The verb that runs on the remote machine.</summary>
     public const string Verb = "connect";
 
     private readonly ContextAddress _to;
@@ -19,7 +20,7 @@ internal sealed class SshPipe : IDisposable
 
     private SshPipe(ContextAddress to, Terminal terminal) => (_to, _terminal) = (to, terminal);
 
-    /// <summary>The daemon's socket, there.</summary>
+    /// <summary>The daemon's socket on the remote machine.</summary>
     public string Socket => _to.Socket;
 
     /// <inheritdoc cref="SshTunnel.Open"/>
@@ -30,8 +31,8 @@ internal sealed class SshPipe : IDisposable
         return pipe;
     }
 
-    /// <summary>One more connection to the socket.</summary>
-    /// <exception cref="CliException">ssh does not reach it any more.</exception>
+    /// <summary>Opens another connection to the socket.</summary>
+    /// <exception cref="CliException">ssh can no longer reach the machine.</exception>
     public async ValueTask<Stream> OpenAsync(CancellationToken cancel) =>
         Interlocked.Exchange(ref _first, null) ?? await Task.Run(() => Connect(null, cancel), cancel);
 
@@ -64,7 +65,7 @@ internal sealed class SshPipe : IDisposable
         var start = new ProcessStartInfo(Program(), arguments) { RedirectStandardInput = true, RedirectStandardOutput = true };
         if (OperatingSystem.IsWindows())
         {
-            // Ctrl-C is for this program, which may have something to ask the daemon before it ends.
+            // Keep Ctrl-C from reaching ssh, because the CLI may still need to call the daemon before it exits.
             start.CreateNewProcessGroup = true;
         }
 
@@ -78,6 +79,6 @@ internal sealed class SshPipe : IDisposable
         }
     }
 
-    /// <summary>The first on the path of the command; Windows finds its ssh by itself.</summary>
+    /// <summary>Returns the first ssh in PATH. On Windows, the system resolves the name itself.</summary>
     private string Program() => (_terminal.Environment("PATH") ?? "").Split(Path.PathSeparator).Select(folder => Path.Combine(folder, "ssh")).FirstOrDefault(File.Exists) ?? "ssh";
 }

@@ -3,15 +3,18 @@ using System.Globalization;
 
 namespace Pryvd.Cli.Contexts;
 
-/// <summary>Leads a socket of this machine to the daemon's socket of another one, by the ssh of the person with all its settings, for as long as one command runs.</summary>
+/// <summary>
+/// Forwards a local socket to a remote daemon's socket for the duration of one command, using the user's ssh and its
+/// configuration.
+/// </summary>
 internal sealed class SshTunnel : IDisposable
 {
-    /// <summary>What runs there ends with its input, so nothing is left behind however this program ends.</summary>
+    /// <summary>The remote command exits when its input closes, so nothing is left behind however the CLI exits.</summary>
     private const string Far = $"echo {SshLogin.Ready}; exec cat";
 
     /// <summary>
-    /// Ctrl-C is for this program, which may have something to ask the daemon before it ends. The options undo settings under which ssh would run no
-    /// command; releases before 8.7 know none of them.
+    /// Starts ssh with SIGINT ignored, because the CLI may still need to call the daemon after Ctrl-C. The options override user
+    /// settings under which ssh would run no command; OpenSSH before 8.7 does not know them.
     /// </summary>
     private const string Run = """
         trap '' INT
@@ -23,8 +26,8 @@ internal sealed class SshTunnel : IDisposable
         """;
 
     /// <summary>
-    /// The person's other forwards may fail, because another ssh has them. A connection that the person shares is used; a new one is not shared, because it
-    /// ends with this command.
+    /// The user's other forwards are allowed to fail, because another ssh may hold them. An existing shared connection is reused,
+    /// but a new one is not shared, because it ends with this command.
     /// </summary>
     private static readonly string[] Settings =
     [
@@ -54,12 +57,9 @@ internal sealed class SshTunnel : IDisposable
 
     public bool HasEnded => _ssh.HasExited;
 
-    /// <summary>Returns when the socket leads there. Questions and errors of ssh go to the terminal.</summary>
-    /// <param name="to">The other machine.</param>
-    /// <param name="terminal">Of the person.</param>
-    /// <param name="timeout">Null to wait as long as ssh does, which may ask something first.</param>
-    /// <param name="stop">Gives up.</param>
-    /// <exception cref="CliException">It does not.</exception>
+    /// <summary>Returns once the socket is forwarded. Prompts and errors of ssh go to the terminal.</summary>
+    /// <param name="timeout">Null to wait as long as ssh does, which may include a prompt.</param>
+    /// <exception cref="CliException">The connection could not be established.</exception>
     public static SshTunnel Open(ContextAddress to, Terminal terminal, TimeSpan? timeout, CancellationToken stop)
     {
         var tunnel = new SshTunnel(to, terminal.Environment);
@@ -81,7 +81,8 @@ internal sealed class SshTunnel : IDisposable
         _ssh.WaitForExit();
         _ssh.Dispose();
 
-        // A shared connection would keep the forward. Without one this does nothing, and nobody waits for it.
+        // Cancel the forward, which a shared connection would otherwise keep. Without a shared connection this does nothing, and
+        // the result is not awaited.
         Start("exec ssh -O cancel \"$@\" >/dev/null 2>&1", _to).Dispose();
         File.Delete(Socket);
         _folder.Delete();

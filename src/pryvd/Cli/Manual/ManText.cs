@@ -21,7 +21,7 @@ internal sealed class ManText
     public ManText Term(string term, string takes, string meaning) =>
         Line(".TP").Line($@"\fB{Escape(term)}\fR{(takes.Length == 0 ? "" : $@" \fI{Escape(takes)}\fR")}").Line(OneLine(meaning));
 
-    /// <summary>Lines as they stand.</summary>
+    /// <summary>Adds preformatted lines.</summary>
     public ManText Example(IEnumerable<string> lines)
     {
         Line(".PP").Line(".RS 4").Line(".EX");

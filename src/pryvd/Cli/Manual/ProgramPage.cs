@@ -3,7 +3,7 @@ using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Manual;
 
-/// <summary>pryvd(1), made from the same tree as --help.</summary>
+/// <summary>Generates the pryvd(1) man page from the same command tree as --help.</summary>
 internal static class ProgramPage
 {
     public static string Of(RootCommand root)
@@ -71,8 +71,20 @@ internal static class ProgramPage
         }
     }
 
-    private static string Written(Argument argument) =>
-        argument.Arity.MinimumNumberOfValues == 0 ? $"[{argument.Name}]" : argument.Arity.MaximumNumberOfValues > 1 ? $"{argument.Name}..." : argument.Name;
+    private static string Written(Argument argument) => argument.Arity switch
+    {
+        { MinimumNumberOfValues: 0 } => $"[{argument.Name}]",
+        { MaximumNumberOfValues: > 1 } => $"{argument.Name}...",
+        _ => argument.Name,
+    };
 
-    private static string Sentence(string? text) => string.IsNullOrEmpty(text) ? "" : text.EndsWith('.') ? text : text + ".";
+    private static string Sentence(string? text)
+    {
+        if (string.IsNullOrEmpty(text))
+        {
+            return "";
+        }
+
+        return text.EndsWith('.') ? text : text + ".";
+    }
 }

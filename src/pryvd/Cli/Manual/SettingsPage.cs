@@ -2,7 +2,7 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Manual;
 
-/// <summary>pryvd.yaml(5), made from the same settings as flags and variables.</summary>
+/// <summary>Generates the pryvd.yaml(5) man page from the same definitions as the flags and environment variables.</summary>
 internal static class SettingsPage
 {
     public static string Of(IReadOnlyList<SettingKey> settings)
@@ -11,9 +11,9 @@ internal static class SettingsPage
             .Heading("NAME").Paragraph("pryvd.yaml - settings of one node")
             .Heading("SYNOPSIS").Paragraph(DaemonOptions.DefaultConfigFile)
             .Heading("DESCRIPTION")
-            .Paragraph("No setting is needed. What the cluster is to do is remembered by the cluster; this file only says what belongs to one machine. "
-                + "It is YAML, one key: value a line; a key that is not known is refused with its line.")
-            .Paragraph("Each setting is a flag of pryvd run and an environment variable, too. A flag wins over a variable, and that over the file.")
+            .Paragraph("All settings are optional. The cluster stores its own configuration; this file only holds what is specific to one machine. "
+                + "It is YAML with one key: value per line; an unknown key is rejected with its line number.")
+            .Paragraph("Each setting is also a flag of pryvd run and an environment variable. A flag overrides a variable, and a variable overrides the file.")
             .Heading("SETTINGS");
         foreach (var setting in settings)
         {
@@ -22,8 +22,8 @@ internal static class SettingsPage
 
         return page
             .Heading("CHANGING A SETTING")
-            .Paragraph("systemctl reload pryvd reads the file again and takes up log_level; what else has changed is named in the log and waits for systemctl restart pryvd, "
-                + "which hands leadership over first and leaves alone what runs. A file with a mistake changes nothing: reload names line and reason, and so does pryvd check-config.")
+            .Paragraph("systemctl reload pryvd reads the file again and applies log_level; other changes are logged and take effect with systemctl restart pryvd, "
+                + "which hands leadership over first and leaves instances running. An invalid file changes nothing: reload reports the line and the reason, and so does pryvd check-config.")
             .Heading("EXAMPLE")
             .Example(["name: n1", "advertise: n1.example", "tags:", "  disk: ssd", "peers:", "  - n2.example", "token_file: /etc/pryvd/join-token"])
             .Heading("SEE ALSO").Paragraph("pryvd(1)")

@@ -2,7 +2,7 @@ using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Cli.Parsing;
 
-/// <summary>Reads text from files and standard input, up to a bound.</summary>
+/// <summary>Reads text from files and standard input, with a size limit.</summary>
 internal static class BoundedText
 {
     public const int MaxSecret = 16 * 1024;
@@ -26,8 +26,8 @@ internal static class BoundedText
         }
     }
 
-    /// <summary>Null when there is no such file, or it is not for the caller to read.</summary>
-    /// <exception cref="CliException">It is too large, or no text.</exception>
+    /// <summary>Returns null if the file does not exist or is not readable.</summary>
+    /// <exception cref="CliException">The file is too large or is not text.</exception>
     public static string? IfReadable(string path, int maxBytes)
     {
         try
@@ -42,8 +42,8 @@ internal static class BoundedText
         }
     }
 
-    /// <summary>Checked here, because the system only says of a directory that access is denied.</summary>
-    /// <exception cref="CliException">It is a directory.</exception>
+    /// <summary>Rejects a directory explicitly, because the system would only report that access is denied.</summary>
+    /// <exception cref="CliException">The path is a directory.</exception>
     public static void RequireFile(string path)
     {
         if (Directory.Exists(path))
@@ -52,10 +52,9 @@ internal static class BoundedText
         }
     }
 
-    /// <param name="stream">What to read to its end.</param>
-    /// <param name="name">Its name, for messages.</param>
-    /// <param name="maxBytes">More than this is refused.</param>
-    /// <param name="stop">Ends the reading.</param>
+    /// <summary>Reads a stream to its end.</summary>
+    /// <param name="name">The stream's name in error messages.</param>
+    /// <param name="maxBytes">Larger input is rejected.</param>
     public static async Task<string> FromStream(Stream stream, string name, int maxBytes, CancellationToken stop)
     {
         using var read = new MemoryStream();
@@ -79,11 +78,11 @@ internal static class BoundedText
     {
         if (length > maxBytes)
         {
-            throw CliException.Failed($"{name} has more than {maxBytes} bytes, the most that is taken here.");
+            throw CliException.Failed($"{name} is larger than the limit of {maxBytes} bytes.");
         }
     }
 
-    /// <summary>One trimmed line, as files with a token or a key have.</summary>
+    /// <summary>Reads a token or key and trims white space.</summary>
     public static async Task<string> Secret(string path, string what, Terminal terminal, CancellationToken stop)
     {
         var text = path == "-"

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Pryvd.Cli.Parsing;
 
-/// <summary>Durations as people write them: 500ms, 10s, 5m, 24h, 7d, 1h30m; a bare number is seconds.</summary>
+/// <summary>Parses and formats durations such as 500ms, 10s, 5m, 24h, 7d and 1h30m. A bare number means seconds.</summary>
 internal static class DurationText
 {
     private static readonly TimeSpan _longest = TimeSpan.FromDays(3660);
@@ -28,7 +28,7 @@ internal static class DurationText
         return duration > TimeSpan.Zero && duration <= _longest;
     }
 
-    /// <summary>The shortest way to write a duration with one unit, rounded.</summary>
+    /// <summary>Formats a duration with a single unit, rounded.</summary>
     public static string Of(TimeSpan duration) => duration.TotalSeconds switch
     {
         < 1 => $"{duration.TotalMilliseconds:0} ms",

@@ -4,12 +4,12 @@ using Pryvd.Model;
 
 namespace Pryvd.Cli.Parsing;
 
-/// <summary>Options that several verbs have; each verb gets its own object.</summary>
+/// <summary>Creates options that several verbs share. Each verb gets its own instance.</summary>
 internal static class Flags
 {
     public static Option<bool> Stale() => new("--stale")
     {
-        Description = "Take this node's own copy, without a leader; the answer says how old it is",
+        Description = "Read this node's own copy, without a leader; the answer shows its age",
     };
 
     public static Option<bool> Yes() => new("--yes", "-y") { Description = "Do not ask" };
@@ -32,11 +32,11 @@ internal static class Flags
         Validators = { result => Check(result, VersionProblem) },
     };
 
-    public static Option<string> Group() => new("--group") { Description = "The node's host-group, remembered for good", HelpName = "G" };
+    public static Option<string> Group() => new("--group") { Description = "The node's host-group, stored permanently", HelpName = "G" };
 
     public static Option<string[]> Vars() => new("--var")
     {
-        Description = "KEY=VALUE, remembered for good in scope node/NAME; may be repeated",
+        Description = "KEY=VALUE, stored permanently in scope node/NAME; may be repeated",
         HelpName = "KEY=VALUE",
         Arity = ArgumentArity.ZeroOrMore,
         Validators = { result => CheckPairs(result) },
@@ -61,7 +61,7 @@ internal static class Flags
     public static string? NotOneOf(string name, string text, string[] words) =>
         words.Contains(text) ? null : $"'{text}' is not valid for {name}; it takes {string.Join(", ", words[..^1])} or {words[^1]}.";
 
-    /// <param name="isOptional">Whether 0s is a duration here, too.</param>
+    /// <param name="isOptional">Whether 0s is accepted.</param>
     public static Option<TimeSpan?> Duration(string name, string description, bool recursive = false, bool isOptional = false) => new(name)
     {
         Description = description,
@@ -75,7 +75,7 @@ internal static class Flags
                 return duration;
             }
 
-            result.AddError($"'{text}' is no duration for {name}; write 500ms, 10s, 5m, 24h or 7d.");
+            result.AddError($"'{text}' is not a valid duration for {name}; write 500ms, 10s, 5m, 24h or 7d.");
             return null;
         },
     };
@@ -92,7 +92,7 @@ internal static class Flags
                 return bytes;
             }
 
-            result.AddError($"'{text}' is no rate for {name}; write bytes a second, such as 500KiB/s or 50MiB/s.");
+            result.AddError($"'{text}' is not a valid rate for {name}; write bytes per second, such as 500KiB/s or 50MiB/s.");
             return null;
         },
     };
@@ -103,7 +103,7 @@ internal static class Flags
         {
             if (token.Value.IndexOf('=') <= 0)
             {
-                result.AddError($"'{token.Value}' is not KEY=VALUE.{(result.Tokens.Count > 1 && ScopeText.Hint(token.Value) == "" ? " Write it in one piece, without blanks." : ScopeText.Hint(token.Value))}");
+                result.AddError($"'{token.Value}' is not KEY=VALUE.{(result.Tokens.Count > 1 && ScopeText.Hint(token.Value) == "" ? " Write it as one word, without spaces." : ScopeText.Hint(token.Value))}");
             }
         }
     }
@@ -120,5 +120,5 @@ internal static class Flags
     }
 
     private static string? VersionProblem(string text) =>
-        long.TryParse(text, out var version) && version >= 0 ? null : $"'{text}' is no version; write a number from 0 on.";
+        long.TryParse(text, out var version) && version >= 0 ? null : $"'{text}' is not a valid version; write a number of 0 or more.";
 }

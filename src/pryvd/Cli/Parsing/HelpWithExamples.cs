@@ -4,7 +4,7 @@ using System.CommandLine.Invocation;
 
 namespace Pryvd.Cli.Parsing;
 
-/// <summary>The parser's help with examples below it. The root has a page of its own.</summary>
+/// <summary>Prints the parser's standard help, followed by examples. The root command has its own help page.</summary>
 internal sealed class HelpWithExamples(HelpAction standard) : SynchronousCommandLineAction
 {
     public override bool ClearsParseErrors => true;

@@ -3,14 +3,14 @@ using System.Runtime.Versioning;
 
 namespace Pryvd.Cli.Parsing;
 
-/// <summary>What every verb is made with: the terminal and the common options.</summary>
+/// <summary>The terminal and the options that all verbs share.</summary>
 internal sealed class Kit(Terminal terminal, CliParts? parts)
 {
     public Terminal Terminal { get; } = terminal;
 
     public CliParts? Parts { get; } = parts;
 
-    /// <summary>Whether this machine can have a daemon.</summary>
+    /// <summary>Whether this platform can run a daemon.</summary>
     [SupportedOSPlatformGuard("linux")]
     public bool HasDaemon => Parts is not null;
 
@@ -25,17 +25,17 @@ internal sealed class Kit(Terminal terminal, CliParts? parts)
 
     public Option<string?> Context { get; } = new("--context")
     {
-        Description = "The cluster to ask, by its name in 'context list' (PRYVD_CONTEXT); --socket wins over it",
+        Description = "The cluster to use, by its name in 'context list' (PRYVD_CONTEXT); --socket overrides it",
         HelpName = "NAME",
         Recursive = true,
     };
 
     public Option<TimeSpan?> Timeout { get; } = Flags.Duration(
-        "--timeout", "How long to try, for example 500ms, 10s or 2m (PRYVD_TIMEOUT) [default: 10s; watches go on for ever]", recursive: true);
+        "--timeout", "How long to try, for example 500ms, 10s or 2m (PRYVD_TIMEOUT) [default: 10s; no limit for watches]", recursive: true);
 
     private static Option<string?> OutputOption()
     {
-        var option = Flags.OneOf("--output", "What to print (PRYVD_OUTPUT) [default: table]", "table", "json");
+        var option = Flags.OneOf("--output", "Output format (PRYVD_OUTPUT) [default: table]", "table", "json");
         option.Aliases.Add("-o");
         option.Recursive = true;
         return option!;

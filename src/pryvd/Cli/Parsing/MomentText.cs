@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Pryvd.Cli.Parsing;
 
 /// <summary>
-/// Moments as journalctl takes them: "2026-12-21 14:00", "14:00", "yesterday", @1797861600. What is left out of a time is 0, what is left out of a date is today.
-/// A time ago is one, too: 10m, or -10m.
+/// Parses times as journalctl does: "2026-12-21 14:00", "14:00", "yesterday" or @1797861600. Missing time fields are 0, and a
+/// missing date is today. A duration such as 10m or -10m means that long ago.
 /// </summary>
 internal static class MomentText
 {
@@ -15,10 +15,7 @@ internal static class MomentText
 
     private static readonly string[] WithZone = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFK", "yyyy-MM-dd HH:mm:ss.FFFFFFK", "yyyy-MM-dd'T'HH:mmK"];
 
-    /// <param name="text">As somebody typed it.</param>
-    /// <param name="now">The moment now.</param>
-    /// <param name="zone">Of the person.</param>
-    /// <param name="moment">What is meant.</param>
+    /// <param name="zone">The user's time zone, which applies to times without an offset.</param>
     public static bool TryParse(string text, DateTimeOffset now, TimeZoneInfo zone, out DateTimeOffset moment)
     {
         var today = TimeZoneInfo.ConvertTime(now, zone).Date;

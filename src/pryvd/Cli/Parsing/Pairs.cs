@@ -1,6 +1,6 @@
 namespace Pryvd.Cli.Parsing;
 
-/// <summary>Texts of the form KEY=VALUE. The parser of the command line has checked their form.</summary>
+/// <summary>Splits KEY=VALUE arguments whose syntax the command-line parser has already validated.</summary>
 internal static class Pairs
 {
     public static (string Key, string Value) Split(string text)
@@ -9,7 +9,7 @@ internal static class Pairs
         return (text[..equals], text[(equals + 1)..]);
     }
 
-    /// <summary>A map of them. A key that is given twice is refused.</summary>
+    /// <summary>Splits the arguments and rejects duplicate keys.</summary>
     public static IEnumerable<(string Key, string Value)> Distinct(IEnumerable<string>? texts, string option)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);

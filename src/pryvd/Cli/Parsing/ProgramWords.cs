@@ -1,15 +1,19 @@
 namespace Pryvd.Cli.Parsing;
 
-/// <summary>Of 'pryvd exec', all that comes after the instance belongs to the program there, with its options.</summary>
+/// <summary>
+/// Splits the arguments of 'pryvd exec'. Everything after the instance, including options, belongs to the remote command.
+/// </summary>
 internal static class ProgramWords
 {
     private const string Dashes = "--";
     private static readonly string[] WithValue = ["-u", "--user", "-o", "--output", "--socket", "--context", "--timeout"];
 
-    /// <summary>Docker and kubectl must be told that there is a terminal.</summary>
+    /// <summary>
+    /// Flags that Docker and kubectl need for a terminal. They are accepted and ignored, because pryvd detects a terminal itself.
+    /// </summary>
     private static readonly string[] NeedNoSaying = ["-i", "-t", "-it", "-ti", "--interactive", "--tty"];
 
-    /// <param name="words">From exec on.</param>
+    /// <param name="words">The arguments, starting with "exec".</param>
     public static IReadOnlyList<string> Separate(IReadOnlyList<string> words)
     {
         var own = new List<string> { words[0] };

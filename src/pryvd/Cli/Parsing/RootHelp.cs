@@ -2,7 +2,9 @@ using System.CommandLine;
 
 namespace Pryvd.Cli.Parsing;
 
-/// <summary>The output of `pryvd` alone: all nouns, in the order in which an operator needs them.</summary>
+/// <summary>
+/// The help that `pryvd` prints without arguments: all top-level commands, in the order in which an operator needs them.
+/// </summary>
 internal static class RootHelp
 {
     private static readonly (string Title, string[] Names)[] _groups =

@@ -1,12 +1,15 @@
 namespace Pryvd.Cli.Parsing;
 
 /// <summary>
-/// Words of people who know Docker, kubectl or Nomad. A word with a counterpart here is translated; help, manual and completion do not mention it.
-/// For the others an error says how the same is done here.
+/// Translates commands that users know from Docker, kubectl or Nomad. These aliases do not appear in the help, the manual or
+/// completion. For commands without an equivalent, the error explains the alternative.
 /// </summary>
 internal static class Synonyms
 {
-    /// <summary>The beginning of a line as it is typed, its translation, and a different translation when an argument follows, if there is one.</summary>
+    /// <summary>
+    /// Each entry has the typed command prefix, its translation, and an optional different translation for when an argument
+    /// follows.
+    /// </summary>
     private static readonly (string Typed, string Meant, string? WithArgument)[] Lines =
     [
         ("-v", "version", null),
@@ -106,31 +109,31 @@ internal static class Synonyms
         ("log", "logs", null),
     ];
 
-    /// <summary>Words without a counterpart, and what to do instead.</summary>
+    /// <summary>Commands without an equivalent, and what to do instead.</summary>
     private static readonly (string Words, string Instead)[] Others =
     [
-        ("start|stop|restart", "'pryvd component start core' starts a component; 'systemctl start pryvd' starts this node's daemon where systemd runs it; so do stop and restart"),
+        ("start|stop|restart", "'pryvd component start core' starts a component; 'systemctl start pryvd' starts this node's daemon under systemd; stop and restart work the same way"),
         ("get|describe|inspect|show|list", "the noun comes first: 'pryvd node show n1', 'pryvd component list'"),
-        ("top|stats", "'pryvd top' shows the whole cluster; what an instance takes, 'systemd-cgtop' and 'top' show on its node"),
+        ("top|stats", "'pryvd top' shows the whole cluster; 'systemd-cgtop' and 'top' on a node show the resource use of its instances"),
         ("cp|copy", "'pryvd exec core/0 cat FILE > FILE' copies a file out of an instance, 'pryvd exec core/0 tar -c FOLDER > FILE' a folder"),
-        ("volume|volumes", "an instance keeps its data on its node; 'pryvd component show COMPONENT' names the node, 'pryvd component move core/0' takes the data to another"),
+        ("volume|volumes", "an instance keeps its data on its node; 'pryvd component show COMPONENT' names the node, 'pryvd component move core/0' moves the data to another"),
         ("port-forward|proxy|expose|port", "'pryvd route list' shows the addresses of healthy instances"),
         ("edit|patch", "change the component's file, then 'pryvd component apply FILE'"),
-        ("build|pull|push|images|image", "a component's file names its 'image:' or 'artifact:', which 'pryvd component apply FILE' gives to the cluster"),
-        ("compose|stack|convert", "'pryvd component import compose.yaml' makes component files of a compose file"),
-        ("up|down", "'pryvd component apply FILE' starts what a file says, 'pryvd component delete core' ends it"),
+        ("build|pull|push|images|image", "a component's file names its 'image:' or 'artifact:', which 'pryvd component apply FILE' uploads to the cluster"),
+        ("compose|stack|convert", "'pryvd component import compose.yaml' converts a compose file to component files"),
+        ("up|down", "'pryvd component apply FILE' starts the components in a file, 'pryvd component delete core' removes one"),
         ("operator", "'pryvd raft peers' shows who votes, 'pryvd snapshot save' keeps a copy of the cluster's state"),
-        ("snapshots", "a snapshot is the file that 'pryvd snapshot save FILE' wrote; 'pryvd backup list' shows what is kept of instances and of the cluster"),
+        ("snapshots", "a snapshot is the file that 'pryvd snapshot save FILE' wrote; 'pryvd backup list' shows the backups of instances and of the cluster"),
         ("kill", "'pryvd component restart core/0' restarts an instance, 'pryvd component stop core' stops a component"),
-        ("config|configure|settings", "the settings of a node stand in /etc/pryvd/pryvd.yaml; 'pryvd check-config FILE' checks them"),
-        ("login|logout|auth", "there is no login: who may use the daemon's socket may do everything"),
+        ("config|configure|settings", "the settings of a node are in /etc/pryvd/pryvd.yaml; 'pryvd check-config FILE' checks them"),
+        ("login|logout|auth", "there is no login: access to the daemon's socket grants full control"),
         ("update|upgrade", "install the new package on one node after the other; the daemon restarts by itself"),
         ("secret|secrets", "secrets are variables: 'pryvd var set --secret KEY=@FILE'"),
         ("env|printenv|set|unset", "variables of the cluster are under 'pryvd var'"),
         ("members|peers|server", "'pryvd node list' shows all nodes, 'pryvd raft peers' those that vote"),
     ];
 
-    /// <summary>Dropped, because files are plain arguments here.</summary>
+    /// <summary>These flags are dropped, because pryvd takes files as positional arguments.</summary>
     private static readonly string[] FileFlags = ["-f", "--filename", "--file"];
 
     private static readonly string[] GlobalOptions = ["-o", "--output", "--socket", "--context", "--timeout"];
@@ -138,7 +141,7 @@ internal static class Synonyms
     /// <summary>All translations.</summary>
     public static IEnumerable<string> Meanings => Lines.SelectMany(line => new[] { line.Meant, line.WithArgument }).OfType<string>();
 
-    /// <summary>Translates a line.</summary>
+    /// <summary>Translates a command line.</summary>
     public static IReadOnlyList<string> Translate(IReadOnlyList<string> args)
     {
         var begin = 0;
@@ -174,20 +177,35 @@ internal static class Synonyms
             words = ["component", "export", .. words[2..flag], .. words[(flag + length)..]];
         }
 
-        return
-        [
-            .. args.Take(begin),
-            .. words is ["exec", ..] ? ProgramWords.Separate(words) : words is ["component", "apply" or "plan" or "import", ..] ? words.Where(word => !FileFlags.Contains(word)) : words,
-        ];
+        if (words is ["exec", ..])
+        {
+            words = [.. ProgramWords.Separate(words)];
+        }
+        else if (words is ["component", "apply" or "plan" or "import", ..])
+        {
+            words = [.. words.Where(word => !FileFlags.Contains(word))];
+        }
+
+        return [.. args.Take(begin), .. words];
     }
 
-    /// <summary>Where a line asks for YAML, as kubectl does, and in how many words.</summary>
+    /// <summary>Finds a kubectl-style request for YAML output. Returns its index and its number of arguments.</summary>
     private static (int At, int Length)? YamlFlag(List<string> words)
     {
         var at = words.FindIndex(word => word is "-oyaml" or "-o=yaml" or "--output=yaml" or "-o" or "--output");
-        return at < 0 ? null : words[at].EndsWith("yaml", StringComparison.Ordinal) ? (at, 1) : words.ElementAtOrDefault(at + 1) == "yaml" ? (at, 2) : null;
+        if (at < 0)
+        {
+            return null;
+        }
+
+        if (words[at].EndsWith("yaml", StringComparison.Ordinal))
+        {
+            return (at, 1);
+        }
+
+        return words.ElementAtOrDefault(at + 1) == "yaml" ? (at, 2) : null;
     }
 
-    /// <summary>What to do instead of a word that is no command here; null when that is not known.</summary>
+    /// <summary>Returns advice for an unsupported command, or null if there is none.</summary>
     public static string? Instead(string word) => Others.FirstOrDefault(other => other.Words.Split('|').Contains(word)).Instead;
 }

@@ -3,12 +3,12 @@ using System.Text;
 
 namespace Pryvd.Cli.Parsing;
 
-/// <summary>The lines of a text of any length, one piece of it in memory at a time.</summary>
+/// <summary>Reads the lines of a text of any size, keeping only one buffer in memory.</summary>
 internal static class TextLines
 {
     private const int PieceCharacters = 64 * 1024;
 
-    /// <exception cref="CliException">A line is longer than such a file has, or it is no text.</exception>
+    /// <exception cref="CliException">A line is too long, or the input is not UTF-8 text.</exception>
     public static async IAsyncEnumerable<string> Of(Stream stream, string name, int maxLine, [EnumeratorCancellation] CancellationToken stop)
     {
         using var reader = new StreamReader(stream, new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true));
@@ -23,7 +23,7 @@ internal static class TextLines
                 number++;
                 if (line.Length > maxLine)
                 {
-                    throw CliException.Failed($"{name} has more than {maxLine} characters in line {number}; there is one item a line.");
+                    throw CliException.Failed($"{name} has more than {maxLine} characters in line {number}; expected one item per line.");
                 }
 
                 if (!ReferenceEquals(line, rest))

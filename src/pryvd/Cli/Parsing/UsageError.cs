@@ -5,7 +5,7 @@ using Pryvd.Model;
 
 namespace Pryvd.Cli.Parsing;
 
-/// <summary>Finds the fault of a command line, and suggests the closest alternative.</summary>
+/// <summary>Finds the error in a command line and suggests the closest valid alternative.</summary>
 internal static class UsageError
 {
     private const int MaxWord = 40;
@@ -15,7 +15,7 @@ internal static class UsageError
     {
         if (parsed.CommandResult.Command is Verb { IsElsewhere: true })
         {
-            return CliException.Failed($"'{PathOf(parsed)}' needs Linux; here is only the client.", "give the command on a node, or ask one from here: 'pryvd context add --help'");
+            return CliException.Failed($"'{PathOf(parsed)}' needs Linux; this build is only the client.", "run the command on a node, or connect to one from here: 'pryvd context add --help'");
         }
 
         var isError = parsed.Action is ParseErrorAction;
@@ -28,11 +28,11 @@ internal static class UsageError
         return isError ? CliException.Usage(Message(parsed), SeeHelp(parsed)) : null;
     }
 
-    /// <summary>Help for a command that there is not would be that of another.</summary>
+    /// <summary>Detects --help for an unknown command, which would otherwise print the help of its parent.</summary>
     private static string? UnknownCommand(ParseResult parsed) =>
         parsed.CommandResult.Command.Subcommands.Count > 0 ? parsed.UnmatchedTokens.FirstOrDefault(token => !token.StartsWith('-')) : null;
 
-    // The parser takes an unknown option for an argument where one is allowed. Nobody means that.
+    // The parser accepts an unknown option as a positional argument where one is allowed. That is almost always a typo.
     private static string? UnknownWord(ParseResult parsed, IReadOnlyList<string> args)
     {
         var beforeDashes = args.TakeWhile(arg => arg != "--").Except(args.SkipWhile(arg => arg != "--")).ToHashSet(StringComparer.Ordinal);
@@ -48,11 +48,12 @@ internal static class UsageError
         // Text after '=' may be a secret that was given to an option that does not exist.
         var shown = word.StartsWith('-') ? word.Split('=')[0] : word;
         shown = Clipped(shown, MaxWord);
-        var kind = word.StartsWith('-') ? "option" : parsed.CommandResult.Command.Subcommands.Count > 0 ? "command" : "argument";
+        var positionalKind = parsed.CommandResult.Command.Subcommands.Count > 0 ? "command" : "argument";
+        var kind = word.StartsWith('-') ? "option" : positionalKind;
         var known = Words(parsed.CommandResult.Command, word.StartsWith('-')).ToList();
         return kind == "command" && Synonyms.Instead(word) is { } instead
-            ? CliException.Usage($"'{PathOf(parsed)}' knows no command '{shown}'.", instead)
-            : CliException.Usage($"'{PathOf(parsed)}' knows no {kind} '{shown}'.{Meant(shown, known)}", kind == "argument" ? SeeExample(parsed) : SeeHelp(parsed));
+            ? CliException.Usage($"'{PathOf(parsed)}' has no command '{shown}'.", instead)
+            : CliException.Usage($"'{PathOf(parsed)}' has no {kind} '{shown}'.{Meant(shown, known)}", kind == "argument" ? SeeExample(parsed) : SeeHelp(parsed));
     }
 
     private static string Meant(string word, List<string> known) => known.Find(candidate => candidate.StartsWith(word, StringComparison.Ordinal)) switch
@@ -66,12 +67,20 @@ internal static class UsageError
         var command = parsed.CommandResult.Command;
         var isIncomplete = command.Subcommands.Count > 0 && command.Action is null;
         var missing = command.Arguments.FirstOrDefault(argument => argument.Arity.MinimumNumberOfValues > (parsed.GetResult(argument)?.Tokens.Count ?? 0));
-        return isIncomplete ? $"'{PathOf(parsed)}' needs one of {string.Join(", ", command.Subcommands.Select(verb => verb.Name))}."
-            : missing is not null ? $"'{PathOf(parsed)}' needs {missing.Name}: {missing.Description}."
-            : NoNumber(parsed) ?? Clipped(parsed.Errors.Count > 0 ? parsed.Errors[0].Message : "The command line cannot be read.");
+        if (isIncomplete)
+        {
+            return $"'{PathOf(parsed)}' needs one of {string.Join(", ", command.Subcommands.Select(verb => verb.Name))}.";
+        }
+
+        if (missing is not null)
+        {
+            return $"'{PathOf(parsed)}' needs {missing.Name}: {missing.Description}.";
+        }
+
+        return NoNumber(parsed) ?? Clipped(parsed.Errors.Count > 0 ? parsed.Errors[0].Message : "The command line cannot be read.");
     }
 
-    /// <summary>The parser would name a type of .NET.</summary>
+    /// <summary>Replaces the parser's message about an invalid integer, which would name a .NET type.</summary>
     private static string? NoNumber(ParseResult parsed)
     {
         if (parsed.Errors is not [{ SymbolResult: { Tokens.Count: > 0 } result, Message: var message }, ..] || !message.Contains("System.Int", StringComparison.Ordinal))
@@ -80,7 +89,7 @@ internal static class UsageError
         }
 
         var name = (result as OptionResult ?? result.Parent as OptionResult)?.Option.Name ?? (result as ArgumentResult)?.Argument.Name;
-        return $"{name} is a whole number, not '{Clipped(result.Tokens[0].Value, MaxWord)}'.";
+        return $"{name} must be a whole number, not '{Clipped(result.Tokens[0].Value, MaxWord)}'.";
     }
 
     private static IEnumerable<string> Words(Command command, bool options)

@@ -8,7 +8,7 @@ namespace Pryvd.Cli.Parsing;
 /// <summary>Turns KEY=VALUE into an assignment. A value is JSON if it parses as JSON, else a string.</summary>
 internal static class VarText
 {
-    /// <summary>Whether the kind of value is guessed, or forced to be one of the two.</summary>
+    /// <summary>Whether the value's type is detected automatically or forced to string or JSON.</summary>
     public enum Reading
     {
         Guess,
@@ -16,15 +16,15 @@ internal static class VarText
         Json,
     }
 
-    /// <summary>The largest value in bytes; the daemon accepts no more.</summary>
+    /// <summary>Maximum size of a value in bytes, which matches the daemon's limit.</summary>
     public const int MaxValueBytes = 1 << 20;
 
     private static readonly JsonDocumentOptions _strict = new() { AllowDuplicateProperties = false };
 
-    /// <summary>The text as JSON.</summary>
+    /// <summary>Encodes the text as a JSON string.</summary>
     public static string Quote(string text) => JsonValue.Create(text).ToJsonString();
 
-    /// <summary>Assignments for a set. @FILE and - (standard input) are replaced by their content.</summary>
+    /// <summary>Parses KEY=VALUE arguments. The values @FILE and - (standard input) are replaced by their content.</summary>
     public static async Task<IReadOnlyList<VarAssignment>> Read(
         IReadOnlyList<string> pairs, Reading reading, Terminal terminal, CancellationToken stop)
     {
@@ -44,11 +44,11 @@ internal static class VarText
         return assignments;
     }
 
-    /// <summary>Keys with JSON text, for the variables of init, join and commission.</summary>
+    /// <summary>Parses the variables of init, join and commission into a map from key to JSON text.</summary>
     public static async Task<IReadOnlyDictionary<string, string>> ReadMap(string[]? pairs, Terminal terminal, CancellationToken stop) =>
         (await Read(pairs ?? [], Reading.Guess, terminal, stop)).ToDictionary(assignment => assignment.Key, assignment => assignment.Json);
 
-    /// <summary>The JSON text of a value.</summary>
+    /// <summary>Converts a value to JSON text.</summary>
     public static string ToJson(string key, string text, Reading reading)
     {
         if (reading == Reading.Text)
@@ -65,7 +65,7 @@ internal static class VarText
         {
             throw CliException.Usage(
                 $"The value of '{key}' is not valid JSON (line {e.LineNumber + 1}, byte {e.BytePositionInLine + 1}).",
-                "leave --json away to set a string, and mind the shell's quotes: 'key={\"a\": 1}'");
+                "omit --json to set a string, and check the shell's quoting: 'key={\"a\": 1}'");
         }
         catch (JsonException)
         {
@@ -99,7 +99,14 @@ internal static class VarText
             ? throw CliException.Usage($"'{key}=@' names no file.", "to set the text '@', write it as JSON: 'key=\"@\"'")
             : await BoundedText.FromFile(path, MaxValueBytes, stop);
 
-    // Editors and echo add one, and nobody means it.
-    private static string WithoutLastNewline(string text) =>
-        text.EndsWith("\r\n", StringComparison.Ordinal) ? text[..^2] : text.EndsWith('\n') ? text[..^1] : text;
+    // Editors and echo append a newline that is not meant to be part of the value.
+    private static string WithoutLastNewline(string text)
+    {
+        if (text.EndsWith("\r\n", StringComparison.Ordinal))
+        {
+            return text[..^2];
+        }
+
+        return text.EndsWith('\n') ? text[..^1] : text;
+    }
 }

@@ -3,15 +3,15 @@ using Pryvd.Cli.Calling;
 
 namespace Pryvd.Cli.Parsing;
 
-/// <summary>A command with examples. One function from a call to an exit code does its work.</summary>
+/// <summary>A command with usage examples. Its action is a function from a <see cref="Call"/> to an exit code.</summary>
 internal sealed class Verb(string name, string description, params string[] examples) : Command(name, description)
 {
     public IReadOnlyList<string> Examples { get; } = examples;
 
-    /// <summary>Whether it only says that it needs Linux.</summary>
+    /// <summary>Whether this is a placeholder that only reports that the verb needs Linux.</summary>
     public bool IsElsewhere { get; private init; }
 
-    /// <summary>Takes the place of a verb that works on the daemon's own machine, where there can be none.</summary>
+    /// <summary>Creates a placeholder for a verb that needs a local daemon, on platforms that cannot run one.</summary>
     public static Verb Elsewhere(string name) => new(name, "Only on Linux") { Hidden = true, IsElsewhere = true };
 
     public Verb Does(Kit kit, Func<Call, Task> action) => Does(kit, async call =>

@@ -3,17 +3,17 @@ using System.Text.Json.Nodes;
 
 namespace Pryvd.Cli.Printing;
 
-/// <summary>A change in words for people: the fields that differ between two objects, or what identifies a new object.</summary>
+/// <summary>Describes a change as text: the fields that differ between two objects, or the fields of a new object.</summary>
 internal static class ChangeText
 {
     private const int MostCharacters = 80;
 
-    /// <summary>What the daemon keeps for itself. It is shown where nothing else differs.</summary>
+    /// <summary>The daemon's bookkeeping fields, which are shown only if nothing else differs.</summary>
     private static readonly string[] _counters = ["generation", "spec_version", "run_version", "restart", "given_ms", "seen_ms", "runs", "wanted"];
 
-    /// <param name="old">As JSON; empty for none.</param>
-    /// <param name="now">As JSON; empty for none.</param>
-    /// <param name="isWhole">Whether a long one is not cut.</param>
+    /// <param name="old">The old value as JSON, or empty for none.</param>
+    /// <param name="now">The new value as JSON, or empty for none.</param>
+    /// <param name="isWhole">Disables truncation.</param>
     public static string Of(string old, string now, bool isWhole) => Of(old, now) is var text && (isWhole || text.Length <= MostCharacters) ? text : text[..(MostCharacters - 1)] + "…";
 
     private static string Of(string old, string now) => (Parse(old), Parse(now)) switch
@@ -47,7 +47,7 @@ internal static class ChangeText
         return string.Join(", ", (telling.Count > 0 ? telling : changed).Select(key => $"{key} {OrNone(old.GetValueOrDefault(key, ""))} -> {OrNone(now.GetValueOrDefault(key, ""))}"));
     }
 
-    /// <summary>Fields of inner objects with their path, so that one of them does not stand for all.</summary>
+    /// <summary>Flattens nested objects into dotted paths, so that a change shows only the affected field.</summary>
     private static IEnumerable<KeyValuePair<string, string>> Leaves(JsonObject value, string path = "") => value.SelectMany(field =>
         field.Value is JsonObject inner ? Leaves(inner, $"{path}{field.Key}.") : [KeyValuePair.Create(path + field.Key, Text(field.Value))]);
 

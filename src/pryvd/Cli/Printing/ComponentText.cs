@@ -3,13 +3,13 @@ using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Printing;
 
-/// <summary>Components and instances for people.</summary>
+/// <summary>Formats components and instances as text.</summary>
 internal static class ComponentText
 {
-    /// <summary>Its node is silent, dead or gone.</summary>
+    /// <summary>The state of an instance whose node is unresponsive, dead or removed.</summary>
     public const string Unknown = "unknown";
 
-    /// <summary>It runs at set times, and not now.</summary>
+    /// <summary>The state of a scheduled instance between runs.</summary>
     public const string Scheduled = "scheduled";
 
     private const string Primary = "primary";
@@ -19,7 +19,9 @@ internal static class ComponentText
 
     private const string Running = "running";
 
-    /// <summary>What a person is to do with it and whether it is on; <see cref="Condition"/> says how it does.</summary>
+    /// <summary>
+    /// Returns the component's lifecycle state, regardless of health. <see cref="Condition"/> also reflects health.
+    /// </summary>
     public static string State(Component component) => component switch
     {
         { Deleting: true } => "deleting",
@@ -29,53 +31,63 @@ internal static class ComponentText
         _ => Running,
     };
 
-    /// <summary>The state at a glance. One that is to run is "running" only while it does, and while no instance needs a person: otherwise it is as that instance, such as crash_loop.</summary>
+    /// <summary>
+    /// Returns a one-word summary. An enabled component is "running" only if an instance is healthy and none needs an operator;
+    /// otherwise the result is that instance's state, such as crash_loop.
+    /// </summary>
     public static string Condition(Component component) => State(component) is var state && state == Running && component.Instances.Count > 0
         ? component.Instances.FirstOrDefault(NeedsPerson)?.State ?? (component.Instances.Any(IsWell) ? Running : component.Instances[0].State)
         : state;
 
-    /// <summary>The condition for people, who also want to know whether something that is to be stopped still runs.</summary>
+    /// <summary>Returns the condition for display, with "stopping" for a stopped component whose instances still run.</summary>
     public static string Word(Component component) =>
         component is { Stopped: true, Deleting: false } && component.Instances.Any(instance => instance.State is "healthy" or "unhealthy" or "starting") ? "stopping" : Condition(component);
 
-    /// <summary>That and, if there is one to tell of, the state of its update: running, halted.</summary>
+    /// <summary>Returns the display state followed by the state of the update, if any: "running, halted".</summary>
     public static string WholeState(Component component) => component.Update is { } update ? $"{Word(component)}, {update.State.Replace('_', ' ')}" : Word(component);
 
-    /// <summary>Where it is; of copies also which one is the primary.</summary>
+    /// <summary>Lists the component's nodes and marks those that host a primary.</summary>
     public static string Nodes(Component component) => string.Join(",", component.Instances.Where(instance => instance.Node != "").GroupBy(instance => instance.Node)
         .Select(here => here.Where(instance => instance.Role == Primary).Select(instance => instance.Id).ToList() is { Count: > 0 } primaries
             ? $"{here.Key} (primary{(component.Instances.Count(instance => instance.Role == Primary) > 1 ? $" of {string.Join(" ", primaries)}" : "")})"
             : here.Key));
 
-    /// <summary>How often instances ended unasked within a day, and when last: 3, last 5 min ago.</summary>
+    /// <summary>
+    /// Formats the number of unplanned restarts within the last day and the time of the latest: "3, last 5 min ago".
+    /// </summary>
     public static string Restarts(IEnumerable<Instance> instances, DateTimeOffset now) =>
         instances.Select(instance => instance.Restarts).OfType<Restarts>().ToList() is { Count: > 0 } told
             ? $"{told.Sum(item => item.Count)}, last {DurationText.Of(TimeSpan.FromMilliseconds(Math.Max(0, now.ToUnixTimeMilliseconds() - told.Max(item => item.LastMs))))} ago"
             : "";
 
-    /// <summary>What stays of a deleted component, and takes room on its nodes.</summary>
+    /// <summary>Describes what remains of a deleted component and still uses space on its nodes.</summary>
     public static string Deleted(Output output, DeletedComponent deleted) =>
         $"{deleted.Name} was deleted; its last version{(deleted.Nodes.Count == 0 ? "" : $" and its data on {string.Join(", ", deleted.Nodes)}")} {(deleted.Nodes.Count == 0 ? "stays" : "stay")}{(deleted.EndsMs == 0 ? "" : $" until {output.Time(deleted.EndsMs)}")}. "
-        + $"'pryvd component rollback {deleted.Name}' brings it back, 'pryvd component delete {deleted.Name} --purge' makes room.";
+        + $"'pryvd component rollback {deleted.Name}' restores it, 'pryvd component delete {deleted.Name} --purge' frees the space.";
 
-    /// <summary>What a person should know of the update of a component; null when it just goes on, or there is none.</summary>
+    /// <summary>
+    /// Returns a note about the component's update, or null if there is no update or it is proceeding normally.
+    /// </summary>
     public static string? UpdateNote(Component component) => component.Update is { State: not "updating" } update
         ? $"the update of {component.Name} is {update.State.Replace('_', ' ')}: {update.Detail}"
         : null;
 
-    /// <summary>Whether it runs as it should, or has run once and is done.</summary>
+    /// <summary>Returns whether the instance is healthy, has finished its single run, or is waiting for its schedule.</summary>
     public static bool IsWell(Instance instance) => instance.State is "healthy" or Done or Scheduled;
 
-    /// <summary>Since when it is in its state; 0 where nobody knows. A node that is silent said it of another state.</summary>
+    /// <summary>
+    /// Returns when the instance entered its state, or 0 if the state is unknown, because the last reported time belongs to
+    /// another state.
+    /// </summary>
     public static long SinceMs(Instance instance) => instance.State == Unknown ? 0 : instance.SinceMs;
 
-    /// <summary>It shall run, and its node is there.</summary>
+    /// <summary>Returns whether the instance should run and its node is reachable.</summary>
     public static bool Runs(Instance instance) => instance is { Wanted: true, State: not Unknown };
 
-    /// <summary>It ended by itself and is started again.</summary>
+    /// <summary>Returns whether the instance exited unexpectedly and is not running now.</summary>
     public static bool HasEnded(Instance instance) => instance.State is "backoff" or CrashLoop or GaveUp;
 
-    /// <summary>It will hardly get well before a person looks at it.</summary>
+    /// <summary>Returns whether the instance is unlikely to recover without an operator.</summary>
     public static bool NeedsPerson(Instance instance) => instance.State is CrashLoop or GaveUp or "failed" or "data_lost";
 
     public static string Healthy(Component component) =>
@@ -86,13 +98,13 @@ internal static class ComponentText
     public static string Ports(IEnumerable<KeyValuePair<string, int>> ports) =>
         string.Join(",", ports.OrderBy(port => port.Key, StringComparer.Ordinal).Select(port => $"{port.Key}={port.Value}"));
 
-    /// <summary>With its role, where there are copies.</summary>
+    /// <summary>Formats the instance's state, with its role if it is replicated.</summary>
     public static string StateOf(Instance instance) => instance.Role == "" ? instance.State : $"{instance.State} {instance.Role}{(instance.Behind > 0 ? $", {instance.Behind} behind" : "")}{(instance is { HasInSync: true, InSync: false, State: "healthy" } ? ", not in sync" : "")}";
 
     public static string Line(Instance instance) =>
         $"{instance.Id}  {(instance.Node == "" ? "no node" : instance.Node)}  {StateOf(instance)}{(instance.Detail == "" ? "" : $"  ({instance.Detail})")}";
 
-    /// <summary>Why an instance is not as its component asks for.</summary>
+    /// <summary>Describes how an instance differs from its desired state.</summary>
     public static string Missing(Instance instance) => $"{instance.Id} {instance.Missing}";
 
     /// <summary>The changes that applying would make, one line each.</summary>
@@ -102,13 +114,13 @@ internal static class ComponentText
     public static IEnumerable<string> Fields(IEnumerable<FieldDiff> fields) => fields
         .Where(field => !IsNothing(field.Old) || !IsNothing(field.New))
         .SelectMany(field => TextOf(field.Old) is var old && TextOf(field.New) is var now && (old + now).Contains('\n', StringComparison.Ordinal)
-            ? LineDiff.Of(old, now).Select(line => $"      {line}").Prepend($"    {field.Path}:{(now.Length == 0 ? " goes" : "")}")
+            ? LineDiff.Of(old, now).Select(line => $"      {line}").Prepend($"    {field.Path}:{(now.Length == 0 ? " removed" : "")}")
             : [$"    {field.Path}: {Change(field)}"]);
 
-    /// <summary>A text that is written in quotes, without them; for all else that is a value, the value.</summary>
+    /// <summary>Removes the quotes from a JSON string. Other JSON values are returned unchanged.</summary>
     private static string TextOf(string json) => json.StartsWith('"') ? JsonText.Bare(json) : json;
 
-    /// <summary>What the cluster would do, and what it would wait for.</summary>
+    /// <summary>Formats a plan: what the cluster would do, and what it would wait for.</summary>
     public static IEnumerable<string> Lines(PlanComponentsReply plan) => Lines(plan.Components).Concat(Steps(plan)).Concat(Notes(plan));
 
     public static IEnumerable<string> Notes(PlanComponentsReply plan) => plan.Notes.Select(note => $"  ! {note}");
@@ -121,10 +133,12 @@ internal static class ComponentText
 
     private static bool IsNothing(string json) => json is "" or "null";
 
-    private static string Change(FieldDiff field) =>
-        field.Old == "" ? LongValues.Short(field.New)
-        : field.New == "" ? $"{LongValues.Short(field.Old)} goes"
-        : LongValues.Change(field.Old, field.New);
+    private static string Change(FieldDiff field) => field switch
+    {
+        { Old: "" } => LongValues.Short(field.New),
+        { New: "" } => $"{LongValues.Short(field.Old)} removed",
+        _ => LongValues.Change(field.Old, field.New),
+    };
 
     private static string Sign(string change) => change switch
     {

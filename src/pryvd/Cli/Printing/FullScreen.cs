@@ -1,6 +1,8 @@
 namespace Pryvd.Cli.Printing;
 
-/// <summary>A page that is painted again and again in the same place. When it ends, the terminal shows what it showed before.</summary>
+/// <summary>
+/// A page that is repainted in place on the terminal's alternate screen. Disposing restores the previous screen.
+/// </summary>
 internal sealed class FullScreen : IDisposable
 {
     private const string Begin = "\u001b[?1049h\u001b[?25l";
@@ -17,7 +19,7 @@ internal sealed class FullScreen : IDisposable
         terminal.Screen.Write(Begin);
     }
 
-    /// <param name="print">Prints the page; what does not fit is cut off at the end, which then says so.</param>
+    /// <param name="print">Prints the page. Lines that do not fit are replaced by a count.</param>
     public void Paint(Action<Terminal> print)
     {
         var text = new StringWriter();
@@ -25,7 +27,7 @@ internal sealed class FullScreen : IDisposable
         var lines = text.ToString().TrimEnd('\n').Split('\n').ToList();
         if (lines.Count > _terminal.Height)
         {
-            lines = [.. lines.Take(_terminal.Height - 1), $"({lines.Count - _terminal.Height + 1} more lines; a higher window has them)"];
+            lines = [.. lines.Take(_terminal.Height - 1), $"({lines.Count - _terminal.Height + 1} more lines; enlarge the window to see them)"];
         }
 
         _terminal.Screen.Write(Home + string.Join(RestOfLine + "\n", lines) + RestOfLine + RestOfScreen);

@@ -3,18 +3,21 @@ using Pryvd.Cli.Calling;
 
 namespace Pryvd.Cli.Printing;
 
-/// <summary>Shows how instances do: on a terminal one line for each, which is written anew in place; elsewhere a line for each change.</summary>
+/// <summary>
+/// Shows the state of instances. On a terminal each instance has one line that is updated in place; otherwise each change prints
+/// a new line.
+/// </summary>
 internal sealed class InstanceLines(Call call)
 {
     private const string ClearLine = "\u001b[K";
 
-    /// <summary>More lines than this would scroll away, and cannot be written anew.</summary>
+    /// <summary>More lines than this could scroll off the screen, where they cannot be updated.</summary>
     private const int MostInPlace = 20;
 
     private readonly SortedDictionary<string, string> _lines = new(StringComparer.Ordinal);
     private int _onScreen;
 
-    /// <param name="instances">All that are followed. One that was shown before and is not there any more was removed.</param>
+    /// <param name="instances">All watched instances. One that was shown before and is now missing is shown as removed.</param>
     public void Show(IEnumerable<Instance> instances)
     {
         var lines = instances.Where(instance => instance.Node != "").ToDictionary(instance => instance.Id, ComponentText.Line, StringComparer.Ordinal);
@@ -36,7 +39,7 @@ internal sealed class InstanceLines(Call call)
         }
     }
 
-    /// <summary>Something else was printed: what comes next begins below it.</summary>
+    /// <summary>Must be called when other output is printed, so that the next update starts below that output.</summary>
     public void Leave() => _onScreen = 0;
 
     private void Redraw()

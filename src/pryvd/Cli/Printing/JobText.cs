@@ -3,15 +3,20 @@ using Pryv.V1;
 
 namespace Pryvd.Cli.Printing;
 
-/// <summary>Jobs for people and for scripts.</summary>
+/// <summary>Formats jobs as text and JSON.</summary>
 internal static class JobText
 {
     public static bool IsOpen(Job job) => job.State is "running" or "waiting" or "halted" or "cancelling";
 
-    /// <summary>What came of it, or where it stands: <c>halted at verify: ...</c>.</summary>
+    /// <summary>Formats the job's outcome or current step: <c>halted at verify: ...</c>.</summary>
     public static string Standing(Job job)
     {
-        var standing = job.State == "running" ? job.Step : IsOpen(job) ? $"{job.State} at {job.Step}" : job.State;
+        var standing = job.State switch
+        {
+            "running" => job.Step,
+            _ when IsOpen(job) => $"{job.State} at {job.Step}",
+            _ => job.State,
+        };
         return job.Message.Length > 0 ? $"{standing}: {job.Message}" : standing;
     }
 

@@ -16,7 +16,7 @@ internal static class JsonText
 
     public static string Line(JsonNode node) => node.ToJsonString(_line);
 
-    /// <summary>The value of a JSON text; null for an empty one.</summary>
+    /// <summary>Parses JSON text. Returns null for empty text.</summary>
     public static JsonNode? Value(string json)
     {
         if (json == "")
@@ -30,19 +30,19 @@ internal static class JsonText
         }
         catch (JsonException)
         {
-            // Text that is no JSON is shown as it is, so that it is not lost.
+            // Invalid JSON is shown as a string, so that it is not lost.
             return JsonValue.Create(json);
         }
     }
 
-    /// <summary>A value for people: strings without quotes, everything else as JSON.</summary>
+    /// <summary>Formats a value for display: strings without quotes, everything else as JSON.</summary>
     public static string Bare(string json) =>
         Value(json) is JsonValue value && value.TryGetValue<string>(out var text) ? text : json;
 
     /// <summary>Null for text that the daemon left empty, so that a script can test for it.</summary>
     public static JsonNode? OrNull(string text) => text == "" ? null : JsonValue.Create(text);
 
-    /// <summary>Null for an unknown number, which is below zero on the wire.</summary>
+    /// <summary>Returns null for an unknown number, which the API sends as a negative value.</summary>
     public static JsonNode? OrNull(long number) => number < 0 ? null : JsonValue.Create(number);
 
     public static JsonArray Array<T>(IEnumerable<T> items, Func<T, JsonNode?> of) => [.. items.Select(of)];

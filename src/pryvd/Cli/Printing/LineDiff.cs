@@ -1,24 +1,35 @@
 namespace Pryvd.Cli.Printing;
 
-/// <summary>What differs between two texts, line by line, with a little of what stands around it.</summary>
+/// <summary>Computes a line-by-line diff of two texts, with a few lines of context.</summary>
 internal static class LineDiff
 {
     private const int Around = 2;
     private const int MostShown = 200;
 
-    /// <summary>Lines of the one text times lines of the other that are compared; of longer ones all lines in between count as changed.</summary>
+    /// <summary>
+    /// Limit for the product of the two line counts. Above it, all lines between the common prefix and suffix count as changed.
+    /// </summary>
     private const int MostPairs = 4_000_000;
 
-    /// <param name="old">Empty for none.</param>
-    /// <param name="now">Empty for none.</param>
-    /// <returns>Lines that begin with "- ", "+ " or two blanks.</returns>
+    /// <param name="old">The old text, or empty for none.</param>
+    /// <param name="now">The new text, or empty for none.</param>
+    /// <returns>Lines that begin with "- ", "+ " or two spaces.</returns>
     public static IEnumerable<string> Of(string old, string now)
     {
         var lines = Near([.. Compared(LinesOf(old), LinesOf(now))]).ToList();
         return lines.Count <= MostShown ? lines : lines.Take(MostShown).Append($"… and {lines.Count - MostShown} more lines");
     }
 
-    private static string[] LinesOf(string text) => text.Length == 0 ? [] : text.EndsWith('\n') ? text[..^1].Split('\n') : [.. text.Split('\n')[..^1], $"{text.Split('\n')[^1]} (without an end of line)"];
+    private static string[] LinesOf(string text)
+    {
+        if (text.Length == 0)
+        {
+            return [];
+        }
+
+        var lines = text.Split('\n');
+        return text.EndsWith('\n') ? lines[..^1] : [.. lines[..^1], $"{lines[^1]} (without an end of line)"];
+    }
 
     private static IEnumerable<(char Sign, string Text)> Compared(string[] old, string[] now)
     {
@@ -29,7 +40,7 @@ internal static class LineDiff
             .Concat(old.TakeLast(last).Select(line => (' ', line)));
     }
 
-    /// <summary>By the longest common subsequence.</summary>
+    /// <summary>Diffs the lines by their longest common subsequence.</summary>
     private static IEnumerable<(char Sign, string Text)> Changed(string[] old, string[] now)
     {
         var common = (long)old.Length * now.Length <= MostPairs ? Common(old, now) : null;
@@ -52,7 +63,7 @@ internal static class LineDiff
         }
     }
 
-    /// <summary>How many lines the rests of both have in common, by where the rests begin.</summary>
+    /// <summary>Returns a table with the length of the longest common subsequence for each pair of suffixes.</summary>
     private static int[,] Common(string[] old, string[] now)
     {
         var common = new int[old.Length + 1, now.Length + 1];

@@ -4,24 +4,30 @@ using Clip = Pryvd.Model.Clip;
 
 namespace Pryvd.Cli.Printing;
 
-/// <summary>One-line forms for people that several verbs share.</summary>
+/// <summary>One-line text formats that several verbs share.</summary>
 internal static class Lines
 {
     private const int MostNamed = 10;
 
-    /// <summary>Characters of a value in a table.</summary>
+    /// <summary>Maximum number of characters of a value in a table.</summary>
     private const int MostShown = 200;
 
-    /// <summary>The first few, and how many more there are.</summary>
+    /// <summary>Lists the first few names, followed by a count of the rest.</summary>
     public static string Names(IReadOnlyList<string> names) =>
         string.Join(", ", names.Take(MostNamed)) + (names.Count > MostNamed ? $" and {names.Count - MostNamed} more" : "");
 
-    /// <summary>A value for a table, in which a long one would push all others apart on a screen. Pipes, <c>var get</c> and documents have it whole.</summary>
+    /// <summary>
+    /// Formats a value for a table, truncated so that it does not distort the columns on a screen. Pipes, <c>var get</c> and JSON
+    /// output show the full value.
+    /// </summary>
     public static string Value(string json, bool isWhole) => JsonText.Bare(json) is var text && text.Length > MostShown && !isWhole
         ? string.Create(CultureInfo.InvariantCulture, $"{Clip.To(text, MostShown)}… ({text.Length:N0} characters)")
         : text;
 
-    /// <summary>Who asked for something. The user 0 is root on every machine; names of others are known to their own alone.</summary>
+    /// <summary>
+    /// Formats the actor of a change. Only uid 0 is shown by name, because it is root on every machine and other names are local
+    /// to a machine.
+    /// </summary>
     public static string Person(string actor) => actor.StartsWith("0@", StringComparison.Ordinal) ? $"root{actor[1..]}" : actor;
 
     public static string Tags(IEnumerable<KeyValuePair<string, string>> tags) =>
@@ -29,14 +35,14 @@ internal static class Lines
 
     public static string Duties(Node node) => node.Duties.Count == 0 ? "none" : string.Join(",", node.Duties);
 
-    /// <summary>The state of a node with its additions: <c>ready, cordoned</c>; <c>unreachable, then draining</c>.</summary>
+    /// <summary>Formats a node's state with its qualifiers: <c>ready, cordoned</c>; <c>unreachable, then draining</c>.</summary>
     public static string State(Node node) =>
         (node.Drained ? "drained" : node.State) + (node.ReturnsAs is "" or "ready" ? "" : $", then {node.ReturnsAs}") + (node.Cordoned ? ", cordoned" : "");
 
     /// <summary>The state of a machine that has not joined: <c>discovered, commissioned</c>; <c>discovered, missing in hosts</c>.</summary>
     public static string State(Machine machine) => "discovered" + (machine.Commissioned ? ", commissioned" : "") + Missing(machine);
 
-    /// <summary>Empty for a machine that its source lists.</summary>
+    /// <summary>Returns a suffix if the machine's source no longer lists it, otherwise an empty string.</summary>
     public static string Missing(Machine? machine) => machine is { MissingSinceMs: > 0 } ? $", missing in {machine.Source}" : "";
 
     public static string Event(Event changed, string time, bool isWhole) =>

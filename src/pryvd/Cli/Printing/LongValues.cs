@@ -3,18 +3,18 @@ using Clip = Pryvd.Model.Clip;
 
 namespace Pryvd.Cli.Printing;
 
-/// <summary>Values such as whole files, cut for people to what they look for.</summary>
+/// <summary>Shortens long values, such as whole files, to the part that is relevant for display.</summary>
 internal static class LongValues
 {
     private const int MostShown = 300;
 
-    /// <summary>What is shown of the text on both sides of a difference.</summary>
+    /// <summary>Number of characters shown on each side of a difference.</summary>
     private const int Around = 40;
 
     public static string Short(string text) => text.Length <= MostShown ? text
         : string.Create(CultureInfo.InvariantCulture, $"{Clip.To(text, MostShown)}… ({text.Length} characters)");
 
-    /// <summary>Of two long values the part in which they differ.</summary>
+    /// <summary>Formats a change. For long values, only the differing part is shown.</summary>
     public static string Change(string old, string now)
     {
         if (Math.Max(old.Length, now.Length) <= MostShown)

@@ -6,14 +6,14 @@ using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Printing;
 
-/// <summary>Prints an answer: a document for scripts, or lines and tables for people.</summary>
+/// <summary>Prints a result as a JSON document, or as lines and tables.</summary>
 internal sealed class Output(Terminal terminal, bool isJson)
 {
     private MemoryStream? _together;
 
     public bool IsJson { get; } = isJson;
 
-    /// <summary>Whether long values are printed to their end: a program reads, and there is no screen that they would fill.</summary>
+    /// <summary>Whether long values are printed in full, which is the case when the output is not a terminal.</summary>
     public bool IsWhole => !terminal.OutIsTerminal;
 
     public void Print(JsonNode json, TextTable table, string whenEmpty)
@@ -46,13 +46,13 @@ internal sealed class Output(Terminal terminal, bool isJson)
         }
     }
 
-    /// <summary>One item of a stream.</summary>
+    /// <summary>Prints one item of a stream.</summary>
     public void Item(JsonNode json, string line) => terminal.Out.WriteLine(IsJson ? JsonText.Line(json) : Visible.Of(line));
 
-    /// <summary>A line that a program wrote, byte for byte, except for characters that would harm a terminal.</summary>
-    /// <param name="json">Makes the document of the line, which costs more than the line.</param>
-    /// <param name="head">Text in front of the line.</param>
-    /// <param name="line">Without its end.</param>
+    /// <summary>Prints a line of process output unchanged, except that harmful characters are escaped on a terminal.</summary>
+    /// <param name="json">Builds the JSON form lazily, because that is more expensive than printing the line.</param>
+    /// <param name="head">Text to print before the line.</param>
+    /// <param name="line">The line without its newline.</param>
     public void Line(Func<JsonNode> json, string head, ReadOnlySpan<byte> line)
     {
         if (!IsJson && (_together ?? terminal.Pipe) is { } pipe)
@@ -64,8 +64,8 @@ internal sealed class Output(Terminal terminal, bool isJson)
         terminal.Out.WriteLine(IsJson ? JsonText.Line(json()) : Visible.Line(head + Encoding.UTF8.GetString(line)));
     }
 
-    /// <summary>Many lines reach a pipe in one piece, which takes a fraction of the time.</summary>
-    /// <param name="print">Prints them, and nothing else.</param>
+    /// <summary>Collects many lines and writes them to a pipe at once, which is much faster.</summary>
+    /// <param name="print">Prints the lines, and must print nothing else.</param>
     public void Together(Action print)
     {
         if (IsJson || terminal.Pipe is not { } pipe)
@@ -88,7 +88,7 @@ internal sealed class Output(Terminal terminal, bool isJson)
         pipe.Write(lines.GetBuffer().AsSpan(0, (int)lines.Length));
     }
 
-    /// <summary>Tells a person how old a stale answer is; scripts find it in the document.</summary>
+    /// <summary>Prints a note with the age of a stale answer. JSON output contains the age as a field instead.</summary>
     public void Age(ReadInfo? info)
     {
         if (!IsJson && info is { Stale: true })

@@ -2,7 +2,9 @@ using System.Text;
 
 namespace Pryvd.Cli.Printing;
 
-/// <summary>Writes to a terminal that may be gone. Most commands end with it; one that goes on loses only what it says.</summary>
+/// <summary>
+/// Writes to a terminal and ignores I/O errors, so that a command that outlives its terminal loses only its output.
+/// </summary>
 internal sealed class PatientWriter(TextWriter terminal) : TextWriter
 {
     public override Encoding Encoding => terminal.Encoding;
@@ -25,7 +27,7 @@ internal sealed class PatientWriter(TextWriter terminal) : TextWriter
         }
         catch (IOException)
         {
-            // Nobody reads it.
+            // The terminal has disconnected.
         }
     }
 }

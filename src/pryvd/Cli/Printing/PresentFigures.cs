@@ -6,7 +6,7 @@ using Pryvd.Cli.Calling;
 
 namespace Pryvd.Cli.Printing;
 
-/// <summary>What nodes and instances use now. Where it is not known, nothing stands in its place.</summary>
+/// <summary>Formats the current resource use of nodes and instances. Unknown values are shown as empty cells.</summary>
 internal sealed class PresentFigures(GetFiguresReply reply)
 {
     private const double Kilo = 1_000;
@@ -14,7 +14,7 @@ internal sealed class PresentFigures(GetFiguresReply reply)
 
     private readonly Dictionary<string, SubjectFigures> _known = reply.Figures.ToDictionary(figures => figures.Subject, StringComparer.Ordinal);
 
-    /// <summary>A daemon that does not know them yet, or that does not answer now, leaves them out.</summary>
+    /// <summary>Returns empty metrics if the daemon is too old to provide them or does not respond.</summary>
     public static async Task<PresentFigures> Read(Call call)
     {
         try
@@ -27,11 +27,11 @@ internal sealed class PresentFigures(GetFiguresReply reply)
         }
     }
 
-    /// <summary>Parts of what the node has, and what goes over its network a second.</summary>
+    /// <summary>Returns a node's CPU, memory and disk use in percent, and its network throughput.</summary>
     public string[] OfNode(string name) => _known.GetValueOrDefault($"node/{name}") is not { } node ? ["", "", "", ""]
         : [Share(node.Cpu, node.CpuMost), Share(node.Memory, node.MemoryMost), Share(node.Disk, node.DiskMost), node.Network is [>= 0 and var bytes, ..] ? $"{Size(bytes)}/s" : ""];
 
-    /// <summary>Cores and memory of all these together.</summary>
+    /// <summary>Returns the total cores and memory that the instances use.</summary>
     public string[] OfInstances(IEnumerable<Instance> instances)
     {
         var known = instances.Select(instance => _known.GetValueOrDefault($"instance/{instance.Id}")).OfType<SubjectFigures>().ToList();

@@ -3,8 +3,8 @@ using System.Text;
 namespace Pryvd.Cli.Printing;
 
 /// <summary>
-/// What commands write to a terminal. Names, values and messages come from many people and programs: whatever they hold, it cannot move the cursor, change
-/// colours or send anything to the terminal. Lines and tabs stay.
+/// Escapes control characters in terminal output. Names, values and messages are untrusted, and must not be able to move the
+/// cursor, change colours or send commands to the terminal. Newlines and tabs are kept.
 /// </summary>
 internal sealed class SafeWriter(TextWriter terminal) : TextWriter
 {

@@ -3,7 +3,7 @@ using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Printing;
 
-/// <summary>The status for an operator in a hurry: first what is wrong and what to do, then the facts.</summary>
+/// <summary>Prints the status: first what is wrong and what to do, then the details.</summary>
 internal sealed class StatusPage(Terminal terminal)
 {
     public void Print(StatusReply status)
@@ -41,7 +41,7 @@ internal sealed class StatusPage(Terminal terminal)
         }
         else if (status.State != "new" && !status.Quorum)
         {
-            Alarm("NO QUORUM  nothing can be written, and plain reads fail; --stale reads answer. What runs keeps running, but for what another node may take over.");
+            Alarm("NO QUORUM  nothing can be written, and plain reads fail; --stale reads work. Running instances continue, except those with automatic failover, which stop.");
             foreach (var member in status.Members.Where(member => member.Problem != ""))
             {
                 Line($"  {member.Name} cannot be reached: {Visible.Of(member.Problem)}");
@@ -50,16 +50,16 @@ internal sealed class StatusPage(Terminal terminal)
             if (status.WaitsFor != "")
             {
                 Line($"  {Visible.Of(status.WaitsFor)}");
-                Line("  Nothing is lost: the cluster goes on by itself when that is mended.");
+                Line("  Nothing is lost: the cluster resumes automatically when that is fixed.");
                 return;
             }
 
             Line("  Start the missing members again. Only if a majority is lost for good: 'pryvd raft recover' on the");
-            Line("  survivor that knows most (each first says its last entry, and asks).");
+            Line("  survivor with the newest log (each first shows its last entry and asks for confirmation).");
         }
         else if (status.State != "new" && status.Leader == "")
         {
-            Alarm("NO LEADER  an election is under way; if this stays, the members do not reach each other.");
+            Alarm("NO LEADER  an election is under way; if this persists, the members cannot reach each other.");
         }
     }
 
@@ -77,7 +77,7 @@ internal sealed class StatusPage(Terminal terminal)
     {
         Line($"This node is not in a cluster yet (pryvd {status.Version}).");
         Line("  A new cluster:        pryvd init --cluster NAME");
-        Line("  An existing cluster:  pryvd join PEER --token-file FILE   ('pryvd token create' on a member makes the token)");
+        Line("  An existing cluster:  pryvd join PEER --token-file FILE   ('pryvd token create' on a member creates the token)");
     }
 
     private void Facts(StatusReply status)
@@ -85,7 +85,8 @@ internal sealed class StatusPage(Terminal terminal)
         Fact("cluster", $"{status.Cluster} ({status.ClusterId})");
         Fact("node", $"{status.Node}, {Or(status.Role, "no role yet")}, {status.State} (pryvd {status.Version})");
         Fact("quorum", status.Quorum ? "yes" : "NO");
-        Fact("leader", status.Leader == "" ? "none known" : status.Leader == status.Node ? $"{status.Leader} (this node)" : status.Leader);
+        var leader = status.Leader == status.Node ? $"{status.Leader} (this node)" : status.Leader;
+        Fact("leader", status.Leader == "" ? "none known" : leader);
         Fact("term", $"{status.Term}, epoch {status.Epoch}, cluster version {status.ClusterVersion}");
         Fact("index", Index(status));
         if (status.Upstream is { } upstream)
@@ -123,7 +124,7 @@ internal sealed class StatusPage(Terminal terminal)
         var table = new TextTable("", "MEMBER", "ROLE", "STATE", "ADDRESS", "HEARD", "BEHIND", "DATACENTER");
         foreach (var member in status.Members)
         {
-            // What the cluster knew of it last is old without a quorum.
+            // Without a quorum, the last recorded state of an unreachable member is outdated.
             var state = status.Quorum || member.Problem == "" ? member.State : "unknown";
             table.Row(
                 member.Leader ? "*" : "", member.Name, member.Role, state, member.Address,
@@ -131,7 +132,7 @@ internal sealed class StatusPage(Terminal terminal)
         }
 
         table.Print(terminal);
-        Line("* leader; HEARD and BEHIND are known to the leader alone");
+        Line("* leader; only the leader knows HEARD and BEHIND");
     }
 
     private static string Heard(Member member) => member.LastContactMs switch

@@ -3,7 +3,7 @@ using Pryv.V1;
 
 namespace Pryvd.Cli.Printing;
 
-/// <summary>The status for scripts. Unknown values are null.</summary>
+/// <summary>Converts the status to JSON. Unknown values are null.</summary>
 internal static class StatusShape
 {
     public static JsonObject Of(StatusReply status) => new()

@@ -4,8 +4,9 @@ using Spectre.Console.Rendering;
 namespace Pryvd.Cli.Printing;
 
 /// <summary>
-/// Rows under headings. In a pipe every row is one line and no cell is cut. On a terminal that is too narrow, the widest columns move below their
-/// row, each with its heading, so that no word is broken. With two columns, names and their values, long values go on below themselves.
+/// Prints a table with headings. In a pipe every row is one line and no cell is truncated. On a narrow terminal, the widest
+/// columns move below their row, each with its heading, so that no word is broken. In a two-column table of names and values,
+/// long values wrap instead.
 /// </summary>
 internal sealed class TextTable(params string[] headings)
 {
@@ -63,7 +64,7 @@ internal sealed class TextTable(params string[] headings)
         }
     }
 
-    /// <summary>The columns that are side by side, and the blanks between them.</summary>
+    /// <summary>Chooses the columns that fit side by side, and the gap between them.</summary>
     private (List<int> Columns, int Gap) Layout(int width)
     {
         var columns = Enumerable.Range(0, headings.Length).ToList();
@@ -72,7 +73,7 @@ internal sealed class TextTable(params string[] headings)
             return (columns, WideGap);
         }
 
-        // The name of the row stays in place. A mark without heading may be in front of it.
+        // The name column always stays in place, as does a marker column without a heading in front of it.
         var names = headings[0].Length == 0 ? 2 : 1;
         columns.RemoveAll(column => column >= names && _rows.All(row => row[column].Length == 0));
         while (columns.Count > names && Width(columns, NarrowGap) > width)
@@ -102,7 +103,9 @@ internal sealed class TextTable(params string[] headings)
         return table;
     }
 
-    /// <summary>Of two columns: what has no room in the second one goes on in rows of its own. A word stays whole, so that it can be copied.</summary>
+    /// <summary>
+    /// Wraps the second column of a two-column table into additional rows. Words are never split, so that they can be copied.
+    /// </summary>
     private TextTable Wrapped(int room)
     {
         var wrapped = new TextTable(headings);
@@ -127,7 +130,7 @@ internal sealed class TextTable(params string[] headings)
         return wrapped;
     }
 
-    /// <summary>Cells that fit share a line.</summary>
+    /// <summary>Prints the cells that moved below their row, several per line if they fit.</summary>
     private static void PrintBelow(Terminal terminal, IEnumerable<string> cells)
     {
         var lines = new List<string>();

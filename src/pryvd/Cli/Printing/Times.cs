@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Pryvd.Cli.Printing;
 
-/// <summary>Prints times, which are milliseconds since 1970 on the wire: RFC 3339 for scripts, local time for people.</summary>
+/// <summary>Formats the API's Unix millisecond timestamps: RFC 3339 for JSON, local time for text.</summary>
 internal static class Times
 {
     public static string? Rfc3339(long milliseconds) => At(milliseconds) is { } time

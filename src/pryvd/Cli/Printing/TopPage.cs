@@ -3,24 +3,20 @@ using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Printing;
 
-/// <summary>The whole cluster on one screen: whether it works, what needs a look, then nodes and components.</summary>
+/// <summary>Shows the whole cluster on one screen: overall health, alerts, then nodes and components.</summary>
 internal sealed class TopPage(Terminal terminal)
 {
     private const int MostTroubles = 12;
 
-    /// <param name="status">As this node sees it.</param>
-    /// <param name="nodes">Of the cluster.</param>
-    /// <param name="components">With their instances.</param>
-    /// <param name="jobs">Also those that have ended.</param>
-    /// <param name="figures">What all that uses.</param>
+    /// <param name="jobs">All jobs, including finished ones.</param>
     public void Print(StatusReply status, IReadOnlyList<Node> nodes, IReadOnlyList<Component> components, IReadOnlyList<Job> jobs, PresentFigures figures)
     {
         var instances = components.SelectMany(component => component.Instances).Where(instance => instance.State != "stopped").ToList();
-        Line($"{status.Cluster}  {(status.Quorum ? $"{status.Leader} leads" : "NO LEADER")}  nodes: {nodes.Count}  instances: {instances.Count(ComponentText.IsWell)} of {instances.Count} well");
+        Line($"{status.Cluster}  {(status.Quorum ? $"{status.Leader} leads" : "NO LEADER")}  nodes: {nodes.Count}  instances: {instances.Count(ComponentText.IsWell)} of {instances.Count} healthy");
         if (!status.Quorum)
         {
             var age = status.Info is { AgeMs: >= 0 } info ? $"{DurationText.Of(TimeSpan.FromMilliseconds(info.AgeMs))} ago" : "last";
-            Line($"Nothing can be changed, and what runs keeps running, but for what another node may take over. This is what {status.Node} knew {age}.");
+            Line($"Nothing can be changed. Running instances continue, except those with automatic failover, which stop. This is what {status.Node} knew {age}.");
         }
 
         Troubles(nodes, components, instances, jobs);
@@ -43,7 +39,7 @@ internal sealed class TopPage(Terminal terminal)
             .. instances.Where(instance => !ComponentText.IsWell(instance)).OrderByDescending(ComponentText.NeedsPerson)
                 .Select(instance => new[] { instance.Id, instance.State, instance.Detail }),
         ];
-        Section(rows.Count > MostTroubles ? $"NEEDS A LOOK, {MostTroubles} of {rows.Count}" : "NEEDS A LOOK", new TextTable("WHAT", "STATE", "WHY"), [.. rows.Take(MostTroubles)], (table, row) => table.Row(row));
+        Section(rows.Count > MostTroubles ? $"ALERTS, {MostTroubles} of {rows.Count}" : "ALERTS", new TextTable("WHAT", "STATE", "WHY"), [.. rows.Take(MostTroubles)], (table, row) => table.Row(row));
     }
 
     private void Section<T>(string title, TextTable table, IReadOnlyList<T> items, Action<TextTable, T> add)

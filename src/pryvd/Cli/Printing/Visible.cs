@@ -4,21 +4,25 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Cli.Printing;
 
-/// <summary>Makes text from elsewhere safe for a terminal. Control characters become visible, so that no value can move the cursor or fake a line.</summary>
+/// <summary>
+/// Makes untrusted text safe for a terminal. Control characters are escaped, so that no value can move the cursor or fake a line.
+/// </summary>
 internal static partial class Visible
 {
     public static string Of(string text) => text.Any(IsHidden) ? Escape(text) : text;
 
-    /// <summary>The same for a line of a file, which may contain tabs.</summary>
+    /// <summary>Escapes control characters in a line of a file, but keeps tabs.</summary>
     public static string InFile(string text) => string.Join('\t', text.Split('\t').Select(Of));
 
     /// <summary>
-    /// The same for a line that a program wrote. Tabs and joined characters stay, and its colours go: one of them could hide text. Only characters that move the
-    /// cursor or reverse the direction of writing become visible.
+    /// Sanitizes a line of process output. Tabs and joiner characters are kept, and colour codes are removed because they could
+    /// hide text. Only characters that move the cursor or change the text direction are escaped.
     /// </summary>
     public static string Line(string text) => text.Any(IsHarmful) ? string.Concat(Colour().Replace(text, "").Select(c => IsHarmful(c) ? Escape($"{c}") : $"{c}")) : text;
 
-    /// <summary>The same for any text of several lines. Colours become visible, too: they are part of what somebody wrote.</summary>
+    /// <summary>
+    /// Sanitizes text of several lines. Colour codes are escaped rather than removed, because they are part of the value.
+    /// </summary>
     public static string Lines(string text) => text.Any(IsHarmfulInLines) ? string.Concat(text.Select(c => IsHarmfulInLines(c) ? Escape($"{c}") : $"{c}")) : text;
 
     private static bool IsHarmfulInLines(char c) => c != '\n' && IsHarmful(c);
@@ -46,7 +50,7 @@ internal static partial class Visible
         return shown.ToString();
     }
 
-    // Format characters can reverse the direction of writing, which hides text as well.
+    // Format characters can reverse the text direction, which can also hide text.
     private static bool IsHidden(char c) => char.IsControl(c)
         || CharUnicodeInfo.GetUnicodeCategory(c) is UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator;
 }

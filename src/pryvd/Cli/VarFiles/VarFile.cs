@@ -6,15 +6,15 @@ namespace Pryvd.Cli.VarFiles;
 /// <summary>Variables as a YAML file: scope, then key, then value. A secret carries the tag !secret.</summary>
 internal static class VarFile
 {
-    /// <summary>As much as a cluster can have.</summary>
+    /// <summary>The maximum total size of a cluster's variables.</summary>
     public const int MaxBytes = 512 << 20;
 
     public const int MaxVars = 100_000;
 
-    /// <summary>What one request sets.</summary>
+    /// <summary>Maximum number of variables that one request can set.</summary>
     public const int MaxVarsInRequest = 1_024;
 
-    /// <summary>Of the value of a secret, as JSON.</summary>
+    /// <summary>Maximum size of a secret's value as JSON.</summary>
     public const int MaxSecretBytes = 1_048_526;
 
     public const string SecretTag = "!secret";
@@ -22,10 +22,10 @@ internal static class VarFile
     /// <summary>Replaces a secret that was not revealed.</summary>
     public const string Mask = "***";
 
-    /// <exception cref="CliException">The text is no such file; the message has line and column.</exception>
+    /// <exception cref="CliException">The text is not a valid variable file; the message includes line and column.</exception>
     public static IReadOnlyList<VarAssignment> Read(string yaml) => new VarFileReader(yaml).Read();
 
-    /// <summary>Sorted, so that two exports of the same state are equal.</summary>
+    /// <summary>Writes the variables in sorted order, so that two exports of the same state are identical.</summary>
     public static string Write(IEnumerable<Var> vars) => VarFileWriter.Write(vars);
 
     /// <summary>Whether a value is the mask of a secret and not a real value.</summary>

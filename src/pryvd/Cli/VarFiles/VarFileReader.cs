@@ -8,8 +8,8 @@ using YamlDotNet.Core.Events;
 namespace Pryvd.Cli.VarFiles;
 
 /// <summary>
-/// Reads a file event by event, so that depth and number are bounded and every fault has its line and column. Aliases are refused, because a few of
-/// them can expand to gigabytes.
+/// Parses a variable file event by event, so that depth and count are bounded and every error has a line and column. Aliases are
+/// rejected, because a few of them can expand to gigabytes.
 /// </summary>
 internal sealed class VarFileReader(string yaml)
 {
@@ -52,7 +52,7 @@ internal sealed class VarFileReader(string yaml)
         _parser.Consume<DocumentEnd>();
         if (!_parser.Accept<StreamEnd>(out _))
         {
-            throw Problem(_parser.Current!.Start, "there is a second document; a file has one.");
+            throw Problem(_parser.Current!.Start, "there is a second document; only one is allowed.");
         }
     }
 
@@ -80,12 +80,12 @@ internal sealed class VarFileReader(string yaml)
     {
         if (!_seen.Add((scope, key.Value)))
         {
-            throw Problem(key.Start, $"'{key.Value}' stands in {scope} for the second time.");
+            throw Problem(key.Start, $"'{key.Value}' appears twice in {scope}.");
         }
 
         if (_assignments.Count == VarFile.MaxVars)
         {
-            throw Problem(key.Start, $"there are more than {VarFile.MaxVars} variables, the most that a cluster has.");
+            throw Problem(key.Start, $"there are more than {VarFile.MaxVars} variables, the maximum for a cluster.");
         }
 
         var isSecret = _parser.Current is NodeEvent { Tag.IsEmpty: false } node && node.Tag.Value == VarFile.SecretTag;
@@ -99,7 +99,7 @@ internal sealed class VarFileReader(string yaml)
         var json = value?.ToJsonString() ?? "null";
         if (Encoding.UTF8.GetByteCount(json) > VarText.MaxValueBytes)
         {
-            throw Problem(key.Start, $"the value of '{key.Value}' has more than {VarText.MaxValueBytes} bytes, the most that a variable has.");
+            throw Problem(key.Start, $"the value of '{key.Value}' has more than {VarText.MaxValueBytes} bytes, the maximum for a variable.");
         }
 
         _assignments.Add(new VarAssignment { Scope = scope, Key = key.Value, Json = json, Secret = isSecret });

@@ -28,7 +28,10 @@ internal static class VarFileWriter
         return text.ToString();
     }
 
-    /// <summary>Masked secrets become comments. Other readers do not know !secret, and an import then leaves them as they are.</summary>
+    /// <summary>
+    /// Masked secrets are written as comments, because other YAML readers do not know !secret and an import must leave those
+    /// secrets unchanged.
+    /// </summary>
     private static void Scope(IEmitter emitter, IEnumerable<Var> vars)
     {
         var masked = vars.Where(var => var.Secret && VarFile.IsMask(JsonText.Value(var.Json))).OrderBy(var => var.Key, StringComparer.Ordinal).ToList();

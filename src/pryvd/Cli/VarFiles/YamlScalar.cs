@@ -7,8 +7,9 @@ using YamlDotNet.Core.Events;
 namespace Pryvd.Cli.VarFiles;
 
 /// <summary>
-/// The meaning of a scalar. Readers of YAML 1.1 and 1.2 disagree about many words without quotes (01234, 1_000, 0o17, 1e3, no). So a word is a number
-/// or flag only if all readers agree, and a number only if JSON keeps it as it is written. Everything else is text.
+/// Interprets YAML scalars. YAML 1.1 and 1.2 parsers disagree about many unquoted values (01234, 1_000, 0o17, 1e3, no). A value
+/// is therefore a number or boolean only if all parsers agree, and a number only if JSON preserves it as written. Everything else
+/// is a string.
 /// </summary>
 internal static partial class YamlScalar
 {
@@ -16,17 +17,27 @@ internal static partial class YamlScalar
 
     public static bool IsNull(Scalar scalar) => IsPlain(scalar) && scalar.Value is "" or "~" or "null" or "Null" or "NULL" && IsPlain(scalar);
 
-    /// <summary>False for numbers that JSON does not have: infinity and NaN.</summary>
+    /// <summary>Returns false for infinity and NaN, which JSON cannot represent.</summary>
     public static bool TryRead(Scalar scalar, out JsonNode? value)
     {
-        value = IsNull(scalar) ? null : IsPlain(scalar) ? OfPlain(scalar.Value) : JsonValue.Create(scalar.Value);
+        if (IsNull(scalar))
+        {
+            value = null;
+        }
+        else
+        {
+            value = IsPlain(scalar) ? OfPlain(scalar.Value) : JsonValue.Create(scalar.Value);
+        }
+
         return !(IsPlain(scalar) && Infinite().IsMatch(scalar.Value));
     }
 
-    /// <summary>Whether every reader takes the text without quotes for the same string.</summary>
+    /// <summary>Returns whether every YAML parser reads the unquoted text as the same string.</summary>
     public static bool IsText(string text) => Word().IsMatch(text) && !PlainText.HasMeaning(text);
 
-    /// <summary>A JSON number in a form that every reader takes for the same number. Some take 1e3 for text.</summary>
+    /// <summary>
+    /// Formats a JSON number so that every YAML parser reads the same number. Some parsers read 1e3 as a string.
+    /// </summary>
     public static string OfNumber(string json)
     {
         var exponent = json.IndexOfAny(['e', 'E']);

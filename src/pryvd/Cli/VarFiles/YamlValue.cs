@@ -39,8 +39,8 @@ internal sealed class YamlValue(IParser parser, Func<Mark, string, CliException>
         }
 
         throw problem(node.Start, node.Tag.Value == VarFile.SecretTag
-            ? "!secret goes before the whole value of a key: a secret is sealed whole."
-            : $"the tag {node.Tag.Value} is unknown; there is !secret, and !!str.");
+            ? "!secret must precede the whole value of a key: a secret is encrypted as a whole."
+            : $"the tag {node.Tag.Value} is unknown; only !secret and !!str are supported.");
     }
 
     private JsonNode? ReadScalar()
@@ -48,7 +48,7 @@ internal sealed class YamlValue(IParser parser, Func<Mark, string, CliException>
         var scalar = parser.Consume<Scalar>();
         return YamlScalar.TryRead(scalar, out var value)
             ? value
-            : throw problem(scalar.Start, $"'{scalar.Value}' has no form in JSON; put it in quotes to make it a string.");
+            : throw problem(scalar.Start, $"'{scalar.Value}' cannot be represented in JSON; put it in quotes to make it a string.");
     }
 
     private JsonArray ReadList(int depth)
@@ -76,7 +76,7 @@ internal sealed class YamlValue(IParser parser, Func<Mark, string, CliException>
 
             if (!map.TryAdd(key.Value, Read(depth + 1)))
             {
-                throw problem(key.Start, $"'{key.Value}' stands here for the second time.");
+                throw problem(key.Start, $"'{key.Value}' appears twice.");
             }
         }
 

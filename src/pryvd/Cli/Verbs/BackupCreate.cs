@@ -9,8 +9,8 @@ internal static class BackupCreate
 {
     public static Verb Create(Kit kit)
     {
-        var what = new Argument<string[]?>("WHAT") { Description = "Instances, components, or 'cluster' for what the cluster remembers [default: all that keeps data, and the cluster]", Arity = ArgumentArity.ZeroOrMore };
-        var (users, component) = (new Option<string[]>("--user") { Description = "The data of this user alone; may be repeated", HelpName = "USER" }, UserArguments.Component());
+        var what = new Argument<string[]?>("WHAT") { Description = "Instances, components, or 'cluster' for the cluster's state [default: all instances with data, and the cluster]", Arity = ArgumentArity.ZeroOrMore };
+        var (users, component) = (new Option<string[]>("--user") { Description = "Only this user's data; may be repeated", HelpName = "USER" }, UserArguments.Component());
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();
         return new Verb("create", "Make a backup now", "pryvd backup create", "pryvd backup create core/1", "pryvd backup create core cluster", "pryvd backup create --user ana") { what, users, component, cause, detach }

@@ -17,13 +17,13 @@ internal static class BackupRestore
         var what = new Argument<string?>("WHAT") { Description = "An instance; with --to also 'cluster'", Arity = ArgumentArity.ZeroOrOne };
         var lost = new Option<bool>("--lost") { Description = "All instances whose data is lost" };
         var (user, choice) = (new BackupUser(), new BackupChoice());
-        var to = new Option<string>("--to") { Description = "For an instance that has lost its data, the node that gets it. Otherwise only bring the files into this new folder of this machine; with --place that needs no cluster", HelpName = "NODE|FOLDER" };
+        var to = new Option<string>("--to") { Description = "The target node for an instance that lost its data. Otherwise a new local folder into which only the files are restored; with --place this needs no cluster", HelpName = "NODE|FOLDER" };
         var place = new BackupPlace();
         var (cause, mayLeave) = (NodeOperation.Cause(), NodeOperation.MayLeave());
         var detach = JobStart.Detach();
         var yes = Flags.Yes();
         return new Verb(
-            "restore", "Bring an instance back to a backup. It runs until all is fetched and checked, and gets its former data again if it does not become healthy",
+            "restore", "Restore an instance from a backup. It keeps running until the backup is fetched and verified, and is rolled back if it does not become healthy",
             "pryvd backup restore core/1", "pryvd backup restore core/1 --at '2026-05-01 12:00'", "pryvd backup restore --lost", "pryvd backup restore core/1 --to n3", "pryvd backup restore --user ana", "pryvd backup restore cluster --to /root/restored --place /mnt/backups --key-file key")
         {
             what, user.Name, user.Component, lost, choice.From, choice.At, to, place.Place, place.KeyFile, mayLeave, cause, detach, yes,
@@ -45,7 +45,7 @@ internal static class BackupRestore
 
             if (copy.Subject == SavedCopy.ClusterSubject || place.Named(call) is not null)
             {
-                throw CliException.Usage("Without the cluster only files can be brought back.", "add --to FOLDER; docs/recovery.md says how a cluster begins again from them");
+                throw CliException.Usage("Without the cluster, only the files can be restored.", "add --to FOLDER; docs/recovery.md explains how to rebuild a cluster from them");
             }
 
             if (call.Value(user.Name) is { } name)
@@ -59,7 +59,7 @@ internal static class BackupRestore
         });
     }
 
-    /// <summary>Starts the job, and follows it if asked.</summary>
+    /// <summary>Starts the job and follows it unless detached.</summary>
     public static async Task<int> StartAsync(Call call, SavedCopy copy, bool onlyVerify, string cause, bool detach, string to = "", bool mayLeave = false) =>
         await JobStart.FollowAsync(call, await RequestAsync(call, copy, onlyVerify, cause, to, mayLeave), detach, onlyVerify ? "verifies the backup" : "restores the instance");
 
@@ -74,7 +74,7 @@ internal static class BackupRestore
     {
         if (!OperatingSystem.IsLinux())
         {
-            throw CliException.Failed("Files of a backup keep their owners and rights only on Linux.", "give the command on a node");
+            throw CliException.Failed("Restored files keep their owners and permissions only on Linux.", "run the command on a node");
         }
 
         if (Path.Exists(folder))
@@ -84,7 +84,7 @@ internal static class BackupRestore
 
         if (isOfCluster)
         {
-            // What is taken without the cluster, it cannot note.
+            // A download can be recorded only if the cluster is involved.
             await NoteAsync(call, new TakeBackupRequest { Subject = copy.Subject, Copy = copy.Id, Folder = folder });
         }
 

@@ -15,30 +15,30 @@ internal static class BackupSetup
 {
     private const int KeyBytes = 32;
 
-    /// <summary>For <c>--keep</c>.</summary>
+    /// <summary>The value of <c>--keep</c> that retains all backups.</summary>
     private const string All = "all";
 
-    /// <summary>For <c>--schedule</c>.</summary>
+    /// <summary>The value of <c>--schedule</c> that disables automatic backups.</summary>
     private const string None = "none";
 
     private static readonly TimeSpan TrialPatience = TimeSpan.FromSeconds(45);
 
     public static Verb Create(Kit kit)
     {
-        var place = new Argument<string?>("PLACE") { Description = "A folder that all nodes mount, NODE:/FOLDER for one of a single node, or a place as restic writes it [default: the present one]", Arity = ArgumentArity.ZeroOrOne };
-        var schedule = new Option<string>("--schedule") { Description = $"When all is saved by itself: five fields of cron, in UTC; 'none' for never [default for a new place: {BackupSettings.UsualSchedule}]", HelpName = "CRON" };
-        var keep = new Option<string>("--keep") { Description = $"How many backups are kept of each instance; 'all' for all of them [default for a new place: {BackupSettings.UsualKeep}]", HelpName = "'daily=7 weekly=4'" };
-        var rate = new Option<string>("--rate") { Description = "The most bytes a second", HelpName = "SIZE" };
-        var keyFile = new Option<string>("--key-file") { Description = "The key of backups that are at PLACE already; - for standard input", HelpName = "FILE" };
-        var credentials = new Option<string[]>("--env") { Description = "Sealed variables for restic, such as AWS_ACCESS_KEY_ID=@FILE; may be repeated", HelpName = "NAME=VALUE", Validators = { result => Flags.CheckPairs(result) } };
+        var place = new Argument<string?>("PLACE") { Description = "A folder that all nodes mount, NODE:/FOLDER for a folder on one node, or a restic repository [default: the current location]", Arity = ArgumentArity.ZeroOrOne };
+        var schedule = new Option<string>("--schedule") { Description = $"When automatic backups run: five cron fields, in UTC; 'none' for never [default for a new location: {BackupSettings.UsualSchedule}]", HelpName = "CRON" };
+        var keep = new Option<string>("--keep") { Description = $"How many backups are kept of each instance; 'all' for all of them [default for a new location: {BackupSettings.UsualKeep}]", HelpName = "'daily=7 weekly=4'" };
+        var rate = new Option<string>("--rate") { Description = "Bandwidth limit in bytes per second", HelpName = "SIZE" };
+        var keyFile = new Option<string>("--key-file") { Description = "The key of existing backups at PLACE; - for standard input", HelpName = "FILE" };
+        var credentials = new Option<string[]>("--env") { Description = "Secret environment variables for restic, such as AWS_ACCESS_KEY_ID=@FILE; may be repeated", HelpName = "NAME=VALUE", Validators = { result => Flags.CheckPairs(result) } };
         return new Verb(
-            "setup", "Say where backups go, when they are made and how many are kept. Makes their key and prints it once",
+            "setup", "Set the location, schedule and retention of backups. Creates their key and prints it once",
             "pryvd backup setup /mnt/backups", "pryvd backup setup /mnt/backups --schedule '0 * * * *' --keep 'daily=7 weekly=4 monthly=12'",
             "pryvd backup setup s3:https://s3.example/bucket --env AWS_ACCESS_KEY_ID=@id --env AWS_SECRET_ACCESS_KEY=@secret", "pryvd backup setup --rate 20MiB") { place, schedule, keep, rate, keyFile, credentials }
         .Does(kit, async call =>
         {
             var known = await BackupPlace.Known(call, reveal: true);
-            var to = call.Optional(place) ?? known.GetValueOrDefault(BackupSettings.ToKey) ?? throw CliException.Usage("Say where backups go.", "pryvd backup setup /mnt/backups");
+            var to = call.Optional(place) ?? known.GetValueOrDefault(BackupSettings.ToKey) ?? throw CliException.Usage("Specify where backups go.", "pryvd backup setup /mnt/backups");
             if (Places.Problem(to) is { } problem)
             {
                 throw CliException.Usage(problem);
@@ -46,12 +46,13 @@ internal static class BackupSetup
 
             var shown = BackupSettings.Masked(to);
             var isSame = shown == BackupSettings.Masked(known.GetValueOrDefault(BackupSettings.ToKey) ?? "");
-            var given = call.Value(keyFile) is { } file ? await BoundedText.Secret(file, "key", call.Terminal, call.Stop) : isSame ? known.GetValueOrDefault(BackupSettings.PasswordKey) : null;
+            var storedKey = isSame ? known.GetValueOrDefault(BackupSettings.PasswordKey) : null;
+            var given = call.Value(keyFile) is { } file ? await BoundedText.Secret(file, "key", call.Terminal, call.Stop) : storedKey;
             var key = given ?? Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(KeyBytes));
             var environment = (await VarText.Read(call.Value(credentials) ?? [], VarText.Reading.Text, call.Terminal, call.Stop)).ToDictionary(item => item.Key, item => ExtraVar.Bare(item.Json), StringComparer.Ordinal);
             if (shown != to)
             {
-                // Whoever may read variables sees the place, and must not see its password.
+                // The location is a readable variable, so the form with the password is stored separately as a secret.
                 environment[Repository.PlaceVariable] = to;
             }
 
@@ -72,7 +73,7 @@ internal static class BackupSetup
             Print(call, shown, given is null ? key : null, isNew, shared, kept, scheduled);
             if (made is not null)
             {
-                Report.Note(call.Terminal, $"there was no folder {made}, so it was made. If the name is wrong, or a disk should be mounted there, delete it and give the command again.");
+                Report.Note(call.Terminal, $"the folder {made} did not exist and was created. If the name is wrong, or a disk should be mounted there, delete it and run the command again.");
             }
 
             RequireShared(call, to, shared);
@@ -80,7 +81,9 @@ internal static class BackupSetup
         });
     }
 
-    /// <summary>Without it no other node can save anything, so the place is not taken.</summary>
+    /// <summary>
+    /// Rejects a node's folder as the location if the SFTP server is missing, because other nodes could not store backups there.
+    /// </summary>
     private static async Task RequireServerAsync(Call call, string to)
     {
         if (Places.NodeOf(to) is { } node && StoreStream.Server is null && (await call.Read(options => call.Daemon.Nodes.ListNodesAsync(new ListNodesRequest(), options))).Nodes.Count > 1)
@@ -89,7 +92,10 @@ internal static class BackupSetup
         }
     }
 
-    /// <summary>Each node tries the folder of one as it would for a backup. Said after the key, which is needed either way.</summary>
+    /// <summary>
+    /// Has every node test its access to a folder on one node. Errors are reported after the key is printed, because the key is
+    /// needed in any case.
+    /// </summary>
     private static async Task RequireOpenAsync(Call call, string to)
     {
         if (Places.NodeOf(to) is null)
@@ -100,30 +106,33 @@ internal static class BackupSetup
         var tried = await call.Once(options => call.Daemon.Backups.FindPlaceAsync(new FindPlaceRequest { Folder = to }, options), TrialPatience);
         if (tried.Unknown.Count > 0)
         {
-            Report.Note(call.Terminal, $"{Lines.Names(tried.Unknown)} could not try {to}; give the command again when all nodes are there.");
+            Report.Note(call.Terminal, $"{Lines.Names(tried.Unknown)} could not test {to}; run the command again when all nodes are reachable.");
         }
 
         if (tried.Problems.Count > 0)
         {
             throw CliException.Failed(
-                string.Join('\n', tried.Problems.GroupBy(item => item.Value, item => item.Key).Select(same => $"What runs on {Lines.Names([.. same])} cannot be saved to {to}: {same.Key}")),
-                "mend that, and give the command again");
+                string.Join('\n', tried.Problems.GroupBy(item => item.Value, item => item.Key).Select(same => $"Instances on {Lines.Names([.. same])} cannot be backed up to {to}: {same.Key}")),
+                "fix the problem and run the command again");
         }
     }
 
-    /// <summary>Said after the key, which is needed either way.</summary>
+    /// <summary>
+    /// Fails if some nodes do not see the shared folder. Errors are reported after the key is printed, because the key is needed
+    /// in any case.
+    /// </summary>
     private static void RequireShared(Call call, string to, FindPlaceReply shared)
     {
         if (shared.Unknown.Count > 0)
         {
-            Report.Note(call.Terminal, $"{Lines.Names(shared.Unknown)} could not be asked for {to}; give the command again when all nodes are there.");
+            Report.Note(call.Terminal, $"{Lines.Names(shared.Unknown)} could not be checked for {to}; run the command again when all nodes are reachable.");
         }
 
         if (shared.Missing.Count > 0)
         {
             throw CliException.Failed(
-                $"{Lines.Names(shared.Missing)} {(shared.Missing.Count == 1 ? "does" : "do")} not have the backups in {to}, so what runs there cannot be saved: the folder must be the same on all nodes.",
-                $"mount it there and give the command again; or keep all backups on one node, named as in 'pryvd backup setup n1:{to}'");
+                $"{Lines.Names(shared.Missing)} {(shared.Missing.Count == 1 ? "does" : "do")} not have the backups in {to}, so instances there cannot be backed up: the folder must be the same on all nodes.",
+                $"mount it there and run the command again; or keep all backups on one node, as in 'pryvd backup setup n1:{to}'");
         }
     }
 
@@ -137,9 +146,9 @@ internal static class BackupSetup
 
         var repository = await BackupPlace.OpenAsync(call, to, environment);
 
-        // Nobody else may make a folder on a node than somebody who is there.
+        // A new backup folder on a node may only be set up by a user on that node.
         return repository.Environment[Repository.PlaceVariable].StartsWith("sftp:", StringComparison.Ordinal) && Places.NodeOf(to) is { } node && to != known.GetValueOrDefault(BackupSettings.ToKey)
-            ? throw CliException.Usage($"The folder is on {node}.", "give this command there")
+            ? throw CliException.Usage($"The folder is on {node}.", "run this command on that node")
             : repository;
     }
 
@@ -160,13 +169,13 @@ internal static class BackupSetup
 
     private static VarAssignment Secret(string key, string value) => new() { Key = key, Json = JsonValue.Create(value).ToJsonString(), Secret = true };
 
-    /// <summary>What was set up before without a policy goes on without one.</summary>
-    /// <returns>Empty for all.</returns>
+    /// <summary>Returns the retention policy to use. An existing setup without a policy stays without one.</summary>
+    /// <returns>Empty to retain all backups.</returns>
     private static string KeptOf(string? given, IReadOnlyDictionary<string, string> known) => given == All ? ""
         : given ?? known.GetValueOrDefault(BackupSettings.KeepKey) ?? (known.ContainsKey(BackupSettings.ToKey) ? "" : BackupSettings.UsualKeep);
 
-    /// <inheritdoc cref="KeptOf"/>
-    /// <returns>Empty for none.</returns>
+    /// <summary>Returns the schedule to use. An existing setup without a schedule stays without one.</summary>
+    /// <returns>Empty for no automatic backups.</returns>
     private static string ScheduleOf(string? given, IReadOnlyDictionary<string, string> known) => given == None ? ""
         : given ?? known.GetValueOrDefault(BackupSettings.ScheduleKey) ?? (known.ContainsKey(BackupSettings.ToKey) ? "" : BackupSettings.UsualSchedule);
 
@@ -176,16 +185,16 @@ internal static class BackupSetup
         var json = new JsonObject { ["place"] = to, ["key"] = newKey, ["new"] = isNew, ["missing_on"] = JsonText.Array(shared.Missing, node => JsonValue.Create(node)) };
         string[] lines = newKey is null
             ? [$"Backups go to {place}."]
-            : [$"Backups go to {place}. Their key is", $"  {newKey}", "The cluster keeps it sealed. Keep it in a safe place outside the cluster, too: without it nobody can read the backups when the cluster is lost."];
+            : [$"Backups go to {place}. Their key is", $"  {newKey}", "The cluster stores it encrypted. Keep it in a safe place outside the cluster, too: if the cluster is lost, the backups cannot be read without it."];
         (json["keep"], json["schedule"]) = (kept.Length > 0 ? kept : null, scheduled.Length > 0 ? scheduled : null);
         var when = scheduled switch
         {
-            "" => "Nothing is saved by itself: 'pryvd backup create' does it, or a --schedule.",
-            BackupSettings.UsualSchedule => "All data is saved each night at 3:00 UTC; --schedule says otherwise, and 'pryvd backup create' saves it now.",
-            _ => $"All data is saved by itself at '{scheduled}', in UTC; 'pryvd backup create' saves it now.",
+            "" => "There are no automatic backups: run 'pryvd backup create', or set a --schedule.",
+            BackupSettings.UsualSchedule => "All data is saved each night at 3:00 UTC; --schedule changes that, and 'pryvd backup create' saves it now.",
+            _ => $"All data is saved automatically at '{scheduled}', in UTC; 'pryvd backup create' saves it now.",
         };
         call.Output.Print(json, [.. lines, when, kept.Length > 0
-            ? $"Of each instance '{kept}' are kept. People whom you delete are in them until then: 'pryvd user erase' says until when."
-            : "All backups are kept for ever, and so is the data of people whom you delete. --keep ends that, and 'pryvd backup forget' deletes single ones."]);
+            ? $"Each instance's backups are kept by the policy '{kept}'. Deleted users stay in them until they expire: 'pryvd user erase' shows the date."
+            : "All backups are kept forever, including the data of deleted users. --keep sets a retention policy, and 'pryvd backup forget' deletes individual backups."]);
     }
 }

@@ -12,7 +12,7 @@ internal static class BackupVerify
         var (user, choice) = (new BackupUser(), new BackupChoice());
         var detach = JobStart.Detach();
         return new Verb(
-            "verify", "Try whether a backup can be restored: fetch all of it beside the instance, check it, and delete it again",
+            "verify", "Test whether a backup can be restored: fetch all of it beside the instance, check it, and delete the fetched copy",
             "pryvd backup verify core/1", "pryvd backup verify --user ana") { instance, user.Name, user.Component, choice.From, choice.At, detach }
         .Does(kit, async call =>
         {

@@ -13,7 +13,7 @@ internal static class BackupWorkVerb
 {
     public static Verb Create(Kit kit)
     {
-        var verb = new Verb(BackupOrder.Verb, $"Carry out the order in {BackupOrder.Variable} with restic; the daemon starts it", $"pryvd {BackupOrder.Verb}") { Hidden = true };
+        var verb = new Verb(BackupOrder.Verb, $"Run the backup task in {BackupOrder.Variable} with restic; the daemon starts it", $"pryvd {BackupOrder.Verb}") { Hidden = true };
         return verb.Does(kit, RunAsync);
     }
 

@@ -13,7 +13,7 @@ internal static class CheckConfigVerb
     public static Verb Create(Kit kit)
     {
         var file = new Argument<string>("FILE") { Description = "A settings file" };
-        return new Verb("check-config", "Check a settings file and print every fault", $"pryvd check-config {DaemonOptions.DefaultConfigFile}") { file }
+        return new Verb("check-config", "Check a settings file and print every error", $"pryvd check-config {DaemonOptions.DefaultConfigFile}") { file }
         .Does(kit, call => Task.FromResult(Check(call, call.Value(file))));
     }
 

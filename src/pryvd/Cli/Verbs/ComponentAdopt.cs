@@ -13,11 +13,11 @@ internal static class ComponentAdopt
         var instance = ComponentArguments.Instance();
         var from = new Option<string>("--from")
         {
-            Description = "Folder on the disk of the instance's home, where it is moved; with NODE: one of another node, which has the instance from then on. homes/... is in the data folder of the node",
+            Description = "Folder on the same disk as the instance's home, into which it is moved; with NODE: a folder on another node, which then hosts the instance. homes/... is relative to the node's data folder",
             HelpName = "[NODE:]FOLDER",
             Required = true,
         };
-        var asOf = Since.Moment("--as-of", "From when the data in the folder is, where its marker is gone and people have left the instance: those who left after that are deleted in it before it serves");
+        var asOf = Since.Moment("--as-of", "When the folder's data was current, if its marker is missing and users were removed from the instance: users removed after that time are deleted from it before it serves");
         return new Verb("adopt", "Make a folder the data of an instance that lost its own", "pryvd component adopt core/1 --from /srv/core-1.backup", "pryvd component adopt core/1 --from n3:/srv/core-1") { instance, from, asOf }
         .Does(kit, async call =>
         {
@@ -27,7 +27,7 @@ internal static class ComponentAdopt
             var reply = await ComponentForgetData.Decide(call, new DecideDataRequest { Instance = name, Adopt = path, Node = node, AsOfMs = Since.MomentMs(call, call.Value(asOf)) ?? 0 });
             call.Output.Print(
                 ComponentForgetData.Shape(name, reply),
-                Visible.Of($"{name} has the data of {folder} now, in {reply.Folder} on node {reply.Node}; 'pryvd component explain {name}' shows how it goes on."));
+                Visible.Of($"{name} has the data of {folder} now, in {reply.Folder} on node {reply.Node}; 'pryvd component explain {name}' shows the next steps."));
         });
     }
 }

@@ -2,12 +2,12 @@ using System.CommandLine;
 
 namespace Pryvd.Cli.Verbs;
 
-/// <summary>Arguments that several verbs of components have.</summary>
+/// <summary>Arguments that several component verbs share.</summary>
 internal static class ComponentArguments
 {
     public static Argument<string[]> Files() => new("FILE")
     {
-        Description = "Component files (YAML; several documents are several components), or a compose file with those that change it; - for standard input",
+        Description = "Component files (YAML; several documents are several components), or a compose file with its override files; - for standard input",
         Arity = ArgumentArity.OneOrMore,
     };
 

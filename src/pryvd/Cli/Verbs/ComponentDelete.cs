@@ -13,20 +13,25 @@ internal static class ComponentDelete
         var name = ComponentArguments.Name();
         var ifVersion = Flags.IfVersion();
         ifVersion.Description = "Only if the component has this version";
-        var purge = new Option<bool>("--purge") { Description = "Delete its data at once, too, also of a component that was deleted before; nothing brings it back" };
+        var purge = new Option<bool>("--purge") { Description = "Also delete its data immediately, even of a component that was deleted earlier; this cannot be undone" };
         var detach = new Option<bool>("--detach") { Description = "Do not wait until all instances are gone [default: wait 5m, or --timeout]" };
         var yes = Flags.Yes();
         return new Verb(
-            "delete", "Stop and remove all instances of a component, then the component; 'component rollback' brings it back with its data for a week",
+            "delete", "Stop and remove all instances of a component, then the component; for a week, 'component rollback' restores it with its data",
             "pryvd component delete core", "pryvd component delete core --purge") { name, ifVersion, purge, detach, yes }
         .Does(kit, async call =>
         {
             var (component, isPurge) = (call.Value(name), call.Value(purge));
             if (!call.Value(yes))
             {
-                // Nobody is asked about a component that is not there.
-                var left = isPurge ? "their data will be deleted for good."
-                    : (await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = component }, options))).AfterDelete is { Length: > 0 } told ? told : "its data stays on its nodes.";
+                var left = "their data will be deleted permanently.";
+                if (!isPurge)
+                {
+                    // Reading the component first avoids a prompt for one that does not exist.
+                    var current = await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = component }, options));
+                    left = current.AfterDelete.Length > 0 ? current.AfterDelete : "its data stays on its nodes.";
+                }
+
                 await Question.Confirm(call, yes: false, $"All instances of {Visible.Of(component)} will be stopped and removed; {Visible.Of(left)}");
             }
 
@@ -46,7 +51,7 @@ internal static class ComponentDelete
             if (isPurge && reply.Notes.Count == 0)
             {
                 // Until 0.6: a node of 0.3 does not know what it was asked for.
-                throw CliException.Failed($"The data of {Visible.Of(component)} stays on its nodes: this node is of 0.3.", "Ask another node, or upgrade this one");
+                throw CliException.Failed($"The data of {Visible.Of(component)} stays on its nodes: this node runs version 0.3.", "Run the command on another node, or upgrade this one");
             }
 
             VarSet.Note(call, reply.Notes);

@@ -13,7 +13,7 @@ internal static class ComponentDiff
     {
         var name = ComponentArguments.Name();
         var from = Versions.Option("--from", "The older version [default: the one that a rollback goes back to]");
-        var to = Versions.Option("--to", "The newer version [default: the present one]");
+        var to = Versions.Option("--to", "The newer version [default: the current one]");
         var stale = Flags.Stale();
         return new Verb(
             "diff", "Show what differs between two versions of a component", "pryvd component diff core", "pryvd component diff core --from 3 --to 5") { name, from, to, stale }

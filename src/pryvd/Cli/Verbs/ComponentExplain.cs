@@ -59,13 +59,13 @@ internal static class ComponentExplain
         if (instance.Standby is { } standby)
         {
             call.Terminal.Out.WriteLine(Visible.Of(
-                $"its standby on {standby.Node} {(standby.MomentMs == 0 ? "is not whole yet" : $"has the data of {call.Output.Time(standby.MomentMs)}")}{(standby.Problem == "" ? "" : $": {standby.Problem}")}"));
+                $"its standby on {standby.Node} {(standby.MomentMs == 0 ? "is not complete yet" : $"has the data of {call.Output.Time(standby.MomentMs)}")}{(standby.Problem == "" ? "" : $": {standby.Problem}")}"));
         }
 
         if (instance.Restarts is { } restarts)
         {
             call.Terminal.Out.WriteLine(Visible.Of(
-                $"it ended unasked {(restarts.Count == 1 ? "once" : $"{restarts.Count} times")} within a day, last at {call.Output.Time(restarts.LastMs)}: {restarts.Last}"));
+                $"it exited unexpectedly {(restarts.Count == 1 ? "once" : $"{restarts.Count} times")} within a day, last at {call.Output.Time(restarts.LastMs)}: {restarts.Last}"));
         }
     }
 

@@ -15,7 +15,7 @@ internal static class ComponentExport
         var names = new Argument<string[]>("COMPONENT") { Description = "Names of components", Arity = ArgumentArity.OneOrMore };
         var stale = Flags.Stale();
         return new Verb(
-            "export", "Write the component file of what the cluster runs; applying it changes nothing", "pryvd component export core > core.yaml",
+            "export", "Print the component file of a running component; applying it changes nothing", "pryvd component export core > core.yaml",
             "pryvd component export core registry > all.yaml") { names, stale }
         .Does(kit, async call =>
         {

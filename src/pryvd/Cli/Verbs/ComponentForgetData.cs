@@ -12,16 +12,16 @@ internal static class ComponentForgetData
     public static Verb Create(Kit kit)
     {
         var (instance, yes) = (ComponentArguments.Instance(), Flags.Yes());
-        var to = new Option<string>("--to") { Description = "Name of the node that gets it [default: the one that has it or, where that is gone, the one that the cluster chooses]", HelpName = "NODE" };
+        var to = new Option<string>("--to") { Description = "Name of the target node [default: its current node or, if that was removed, one that the cluster chooses]", HelpName = "NODE" };
         return new Verb("forget-data", "Let an instance that lost its data begin with an empty folder", "pryvd component forget-data core/1") { instance, to, yes }
         .Does(kit, async call =>
         {
             var name = call.Value(instance);
             var left = call.Terminal.CanAsk && !call.Value(yes) ? await LostInstances.Left(call, name) : null;
             await Question.Confirm(
-                call, call.Value(yes), $"{Visible.Of(name)} will begin with an empty folder. All that it kept is given up: should its data turn up later, it is not taken up again.{(left is null ? "" : $" There is some of it: {left}.")}");
+                call, call.Value(yes), $"{Visible.Of(name)} will begin with an empty folder. All its previous data is abandoned and will not be used even if it reappears later.{(left is null ? "" : $" Some of it can still be recovered: {left}.")}");
             var reply = await Decide(call, new DecideDataRequest { Instance = name, Forget = true, Node = call.Value(to) ?? "" });
-            var aside = reply.PutAside == "" ? "" : $" Files that lay there without a marker are in {reply.PutAside}.";
+            var aside = reply.PutAside == "" ? "" : $" Files that were there without a marker have been moved to {reply.PutAside}.";
             call.Output.Print(Shape(name, reply), Visible.Of($"{name} begins with an empty folder, {reply.Folder} on node {reply.Node}.{aside}"));
         });
     }

@@ -10,7 +10,7 @@ internal static class ComponentHistory
 {
     private const int MostFields = 3;
 
-    /// <summary>It is the present version, or was replaced before it was healthy.</summary>
+    /// <summary>The outcome of a version that is current, or was replaced before it became healthy.</summary>
     private const string Open = "open";
 
     public static Verb Create(Kit kit)
@@ -26,13 +26,18 @@ internal static class ComponentHistory
             var table = new TextTable("VERSION", "CHANGED", "BY", "FATE", "DIFFERS", "WHY");
             foreach (var item in history.Versions)
             {
-                var fate = item.Fate != Open ? item.Fate :  item == history.Versions[0] && history.Deleted is null ? "present" : "";
+                var fate = item.Fate;
+                if (fate == Open)
+                {
+                    fate = item == history.Versions[0] && history.Deleted is null ? "present" : "";
+                }
+
                 table.Row($"{item.Version}", item.TimeMs == 0 ? "" : call.Output.Time(item.TimeMs), Lines.Person(item.Actor), fate, Differs(item), item.Reason == "" ? item.Cause : item.Reason);
             }
 
             var json = new JsonObject { ["versions"] = JsonText.Array(history.Versions, Shape), ["rollback_to"] = history.RollbackTo == 0 ? null : history.RollbackTo, ["info"] = Shapes.Info(history.Info) };
             json["deleted"] = history.Deleted is null ? null : ComponentShapes.Deleted(history.Deleted);
-            call.Output.Print(json, table, "no version of it is kept yet: they are from the next change on, when all nodes have this version of pryvd.");
+            call.Output.Print(json, table, "no versions are stored yet: the history starts with the next change after all nodes run this version of pryvd.");
             if (history.Deleted is { } deleted && !call.Output.IsJson)
             {
                 Report.Note(call.Terminal, ComponentText.Deleted(call.Output, deleted));

@@ -15,13 +15,13 @@ internal static class ComponentImport
 {
     public static Verb Create(Kit kit)
     {
-        var file = new Argument<string[]>("FILE") { Description = "A compose file with those that change it, a unit of systemd with or without its timer, the name of a unit of this machine, or a crontab; - for standard input", Arity = ArgumentArity.OneOrMore };
-        var separate = new Option<bool>("--separate") { Description = "Make a component of each service, which finds the others by variables of the cluster" };
-        var secrets = new Option<bool>("--secrets") { Description = "Print the passwords and keys that the component does not have, for 'pryvd var import -'" };
+        var file = new Argument<string[]>("FILE") { Description = "A compose file with its override files, a systemd unit with or without its timer, the name of a local unit, or a crontab; - for standard input", Arity = ArgumentArity.OneOrMore };
+        var separate = new Option<bool>("--separate") { Description = "Create one component per service; they find each other through cluster variables" };
+        var secrets = new Option<bool>("--secrets") { Description = "Print the passwords and keys that are kept out of the component file, for 'pryvd var import -'" };
         var folder = new Option<string>("--output-dir") { Description = "Write a file for each component into this folder; implies --separate", HelpName = "DIR" };
         var yes = Flags.Yes();
         return new Verb(
-            "import", "Make components of a compose project, a systemd unit or a crontab, and say what differs", "pryvd component import compose.yaml > wiki.yaml",
+            "import", "Convert a compose project, a systemd unit or a crontab to components, and show what differs", "pryvd component import compose.yaml > wiki.yaml",
             "pryvd component import compose.yaml production.yaml > wiki.yaml", "pryvd component import compose.yaml --output-dir components", "pryvd component import nginx.service > nginx.yaml", "crontab -l | pryvd component import -")
             { file, separate, secrets, folder, yes }
         .Does(kit, async call =>
@@ -53,7 +53,7 @@ internal static class ComponentImport
                 imported.Notes.ToList().ForEach(note => call.Terminal.Error.WriteLine(Visible.Of(note.ToString())));
                 if (imported.KeepData)
                 {
-                    Report.Note(call.Terminal, "it keeps data, which has no backups before 'pryvd backup setup' says where they go.");
+                    Report.Note(call.Terminal, "it keeps data, which is not backed up until you run 'pryvd backup setup'.");
                 }
             }
         });
@@ -63,7 +63,7 @@ internal static class ComponentImport
     {
         if (Crontab.IsOne(text))
         {
-            throw CliException.Failed("A crontab has no secrets apart from its text.", "without --secrets this command makes components with all its variables");
+            throw CliException.Failed("There are no separate secrets to import from a crontab.", "without --secrets this command creates components that contain all its variables");
         }
 
         if (isSeparate || UnitFiles.IsOne(text))
@@ -76,14 +76,17 @@ internal static class ComponentImport
         return project.Fault is { } fault ? throw CliException.Failed(fault.ToString()) : Vars(project.Secrets.Select(secret => new ImportedSecret(project.Name, secret.Key, secret.Value)));
     }
 
-    /// <summary>Each is set for its component alone, since others may have one of the same name.</summary>
+    /// <summary>Each secret is scoped to its component, because other components may have a secret with the same name.</summary>
     private static string Vars(IEnumerable<ImportedSecret> secrets) =>
         VarFile.Write(secrets.Select(secret => new Var { Scope = $"component/{secret.Component}", Key = secret.Key, Json = JsonValue.Create(secret.Value).ToJsonString(), Secret = true }));
 
     private static IEnumerable<string> Documents(IReadOnlyList<ImportedComponent> components) =>
         components.Select((component, i) => (i > 0 ? "---\n" : "") + component.Yaml.TrimEnd('\n'));
 
-    /// <summary>Several units are one text, as 'systemctl cat' prints them. Of several compose files the first has the others beside it.</summary>
+    /// <summary>
+    /// Reads the input files. Several units are joined into one text, as 'systemctl cat' prints them. Of several compose files,
+    /// the first is read and the others are returned as overrides.
+    /// </summary>
     private static async Task<(string Path, string Text, string[] Others)> Text(Call call, string[] paths)
     {
         var found = new List<(string Path, string Text)>();
@@ -93,12 +96,23 @@ internal static class ComponentImport
         }
 
         var units = found.Count(file => UnitFiles.IsOne(file.Text));
-        return paths.Length == 1 || (units == 0 && !found.Exists(file => Crontab.IsOne(file.Text))) ? (found[0].Path, found[0].Text, paths[1..])
-            : units == paths.Length ? (paths[0], string.Concat(paths.Zip(found, (path, unit) => $"# {Path.GetFullPath(path)}\n{unit.Text}\n")), [])
-            : throw CliException.Usage("Only compose files, or only units of systemd, can be given together.", "import the others on their own");
+        if (paths.Length == 1 || (units == 0 && !found.Exists(file => Crontab.IsOne(file.Text))))
+        {
+            return (found[0].Path, found[0].Text, paths[1..]);
+        }
+
+        if (units == paths.Length)
+        {
+            return (paths[0], string.Concat(paths.Zip(found, (path, unit) => $"# {Path.GetFullPath(path)}\n{unit.Text}\n")), []);
+        }
+
+        throw CliException.Usage("Only compose files, or only units of systemd, can be given together.", "import the others on their own");
     }
 
-    /// <summary>A unit of this machine is found by its name. An instance has the text of its template, and keeps its name.</summary>
+    /// <summary>
+    /// Reads a file, or finds a local systemd unit by name. An instance of a template unit gets the template's text and keeps its
+    /// own name.
+    /// </summary>
     private static async Task<(string Path, string Text)> Named(Call call, string path) => path != "-" && !Path.Exists(path) && UnitFiles.Find(path, File.Exists) is { } found
         ? (Path.Combine(Path.GetDirectoryName(found)!, Path.GetFileName(path)), $"# {found}\n{await Text(call, found)}")
         : (path, await Text(call, path));

@@ -13,7 +13,7 @@ internal static class ComponentList
     public static Verb Create(Kit kit)
     {
         var stale = Flags.Stale();
-        return new Verb("list", "List the components, how they do and since when, and how often instances were restarted within a day", "pryvd component list", "pryvd component list --stale -o json") { stale }
+        return new Verb("list", "List the components with their state, since when they have it, and their restarts within a day", "pryvd component list", "pryvd component list --stale -o json") { stale }
         .Does(kit, async call =>
         {
             var reply = await Pages.All(call, new ListComponentsRequest { Mode = call.Mode(stale) });
@@ -26,7 +26,7 @@ internal static class ComponentList
             }
 
             var json = new JsonObject { ["components"] = JsonText.Array(reply.Components, ComponentShapes.Component), ["info"] = Shapes.Info(reply.Info), ["deleted"] = JsonText.Array(reply.Deleted, ComponentShapes.Deleted) };
-            call.Output.Print(json, table, "there are no components; 'pryvd component apply FILE' makes one.");
+            call.Output.Print(json, table, "there are no components; 'pryvd component apply FILE' creates one.");
             if (!call.Output.IsJson)
             {
                 reply.Deleted.Take(MostDeleted).ToList().ForEach(deleted => Report.Note(call.Terminal, ComponentText.Deleted(call.Output, deleted)));

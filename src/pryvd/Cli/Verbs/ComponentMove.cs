@@ -11,9 +11,9 @@ internal static class ComponentMove
     public static Verb Create(Kit kit)
     {
         var instance = ComponentArguments.Instance();
-        var to = new Option<string>("--to") { Description = "Name of the node that gets it [default: the one with its standby, else the one that the cluster would choose for a new instance]", HelpName = "NODE" };
+        var to = new Option<string>("--to") { Description = "Name of the target node [default: the node with its standby, otherwise one that the cluster chooses]", HelpName = "NODE" };
         var limit = Flags.Rate("--limit", "Copy no faster than this, for example 50MiB/s [default: as fast as possible]");
-        var keep = Flags.Duration("--keep", "For how long the former node keeps the data, under another name [default: 1d]", isOptional: true);
+        var keep = Flags.Duration("--keep", "How long the previous node keeps the data, under another name [default: 1d]", isOptional: true);
         var verify = new Option<bool>("--verify") { Description = "Compare the contents of all files on both nodes, including those that a standby there has verified before" };
         var mayLeave = NodeOperation.MayLeave();
         var cause = NodeOperation.Cause();

@@ -8,7 +8,7 @@ internal static class ComponentPause
     public static Verb Create(Kit kit)
     {
         var name = ComponentArguments.Name();
-        return new Verb("pause", "Let no further instance of a component get a new version, until 'resume'", "pryvd component pause core") { name }
-        .Does(kit, call => ComponentChange.Run(call, call.Value(name), "pause", "gets no new version now; what runs goes on"));
+        return new Verb("pause", "Pause the update of a component: no further instance gets a new version until 'resume'", "pryvd component pause core") { name }
+        .Does(kit, call => ComponentChange.Run(call, call.Value(name), "pause", "gets no new version now; its instances keep running"));
     }
 }

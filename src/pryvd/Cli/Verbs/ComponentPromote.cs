@@ -9,13 +9,13 @@ internal static class ComponentPromote
     {
         var name = ComponentArguments.Name();
         return new Verb(
-            "promote", "Go on with an update: past a canary that waits, and without waiting how long each instance stays healthy", "pryvd component promote core") { name }
+            "promote", "Continue an update past a waiting canary, without waiting for each instance to stay healthy", "pryvd component promote core") { name }
         .Does(kit, async call =>
         {
             var before = await ComponentChange.Look(call, call.Value(name));
             await ComponentChange.Run(call, call.Value(name), "promote", before is { Update.State: "paused", Name: var held }
-                ? $"is promoted, but paused: it goes on after 'pryvd component resume {held}'"
-                : "goes on with its new version");
+                ? $"is promoted, but paused: it continues after 'pryvd component resume {held}'"
+                : "continues with its new version");
         });
     }
 }

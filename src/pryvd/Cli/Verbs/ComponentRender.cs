@@ -11,7 +11,7 @@ internal static class ComponentRender
     {
         var (instance, reveal) = (ComponentArguments.Instance(), Flags.Reveal());
         return new Verb(
-            "render", "Show the environment and the files that an instance would start with now (exit 1: something cannot be made)",
+            "render", "Show the environment and the files that an instance would start with now (exit 1: something cannot be rendered)",
             "pryvd component render core/0", "pryvd component render core/0 --reveal -o json") { instance, reveal }
         .Does(kit, async call =>
         {
@@ -30,7 +30,7 @@ internal static class ComponentRender
     ];
 
     private static IEnumerable<string> Lines(RenderedFile file) => file.Problem != ""
-        ? [Visible.Of($"{file.Path} cannot be made: {file.Problem}")]
+        ? [Visible.Of($"{file.Path} cannot be rendered: {file.Problem}")]
         : file.Content.TrimEnd('\n').Split('\n').Select(line => Visible.Of("  " + line)).Prepend(Visible.Of($"{file.Path} ({file.Mode})"));
 
     private static JsonObject Shape(string instance, RenderInstanceReply reply) => new()

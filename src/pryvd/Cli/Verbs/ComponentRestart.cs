@@ -15,17 +15,26 @@ internal static class ComponentRestart
     {
         var target = ComponentArguments.Target();
         var atOnce = new Option<bool>("--all-at-once") { Description = "Restart all instances at the same time; nothing serves meanwhile" };
-        var detach = new Option<bool>("--detach") { Description = "Do not wait until what restarts at once is healthy" };
+        var detach = new Option<bool>("--detach") { Description = "Do not wait until a single instance, part or --all-at-once restart is healthy" };
         var yes = Flags.Yes();
         return new Verb(
             Change, "Restart a component, one instance after the other, each when the one before is healthy [at most 5m for each, or --timeout]; or one instance or part of it",
             "pryvd component restart core", "pryvd component restart core/0", "pryvd component restart wiki/worker", "pryvd component restart core --all-at-once") { target, atOnce, detach, yes }
-        .Does(kit, call => call.Value(target) is var name && !name.Contains('/', StringComparison.Ordinal) ? Whole(call, name, call.Value(atOnce), call.Value(detach), call.Value(yes))
-            : InstanceId.TryParse(name, out _) ? One(call, name, call.Value(detach))
-            : new PartRestart(call, name).Run(call.Value(detach)));
+        .Does(kit, call =>
+        {
+            var name = call.Value(target);
+            if (!name.Contains('/', StringComparison.Ordinal))
+            {
+                return Whole(call, name, call.Value(atOnce), call.Value(detach), call.Value(yes));
+            }
+
+            return InstanceId.TryParse(name, out _) ? One(call, name, call.Value(detach)) : new PartRestart(call, name).Run(call.Value(detach));
+        });
     }
 
-    /// <summary>It was done as asked, also when what restarted is not well: then that is said beside it.</summary>
+    /// <summary>
+    /// Waits for the restart. An unhealthy result is only reported as a note, because the restart itself was carried out.
+    /// </summary>
     private static async Task Await(Call call, string component, string? only)
     {
         try
@@ -43,7 +52,7 @@ internal static class ComponentRestart
         var component = await ComponentChange.Look(call, name.Split('/')[0]);
         var isOutOfReach = component?.Instances.FirstOrDefault(instance => instance.Id == name) is { State: ComponentText.Unknown };
         await (isOutOfReach
-            ? ComponentChange.Run(call, name, Change, "is out of reach", $"it restarts when its node is back, and 'pryvd component explain {name}' says what is wrong")
+            ? ComponentChange.Run(call, name, Change, "is unreachable", $"it restarts when its node is back, and 'pryvd component explain {name}' says what is wrong")
             : ComponentChange.Run(call, name, Change, Said));
         await (isOutOfReach || isDetached ? Task.CompletedTask : Await(call, name.Split('/')[0], name));
     }
@@ -54,7 +63,7 @@ internal static class ComponentRestart
         var running = component.Instances.Count(ComponentText.Runs);
         if (component.Instances.Any(instance => instance.State == ComponentText.Scheduled))
         {
-            await ComponentChange.Run(call, name, Change, "runs now", $"'pryvd component trigger {name}' also waits until it has ended");
+            await ComponentChange.Run(call, name, Change, "runs now", $"'pryvd component trigger {name}' also waits until it has finished");
             return;
         }
 
@@ -79,14 +88,27 @@ internal static class ComponentRestart
         var found = await new RestartWait(call, name).Run();
         foreach (var instance in found.Instances.Where(instance => !ComponentText.Runs(instance)))
         {
-            Report.Note(call.Terminal, $"{instance.Id} is left out: {(instance.Node == "" ? "it has no node yet" : instance.Wanted ? instance.Detail : "it is stopped")}.");
+            var reason = instance switch
+            {
+                { Node: "" } => "it has no node yet",
+                { Wanted: true } => instance.Detail,
+                _ => "it is stopped",
+            };
+            Report.Note(call.Terminal, $"{instance.Id} is left out: {reason}.");
         }
 
         call.Output.Print(Shapes.Write(reply), $"{found.Instances.Count(ComponentText.Runs)} of {found.Instances.Count} instances of {name} restarted and healthy.");
     }
 
-    private static string What(string component, int running, bool isRolling) =>
-        running == 1 ? $"The only running instance of {component} restarts. Nothing of it serves meanwhile."
-        : isRolling ? $"The {running} running instances of {component} restart one after the other, each when the one before is healthy."
-        : $"All {running} running instances of {component} restart at the same time. Nothing of it serves meanwhile.";
+    private static string What(string component, int running, bool isRolling)
+    {
+        if (running == 1)
+        {
+            return $"The only running instance of {component} restarts. The component is unavailable meanwhile.";
+        }
+
+        return isRolling
+            ? $"The {running} running instances of {component} restart one after the other, each when the one before is healthy."
+            : $"All {running} running instances of {component} restart at the same time. The component is unavailable meanwhile.";
+    }
 }

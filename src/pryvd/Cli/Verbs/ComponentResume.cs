@@ -8,7 +8,7 @@ internal static class ComponentResume
     public static Verb Create(Kit kit)
     {
         var name = ComponentArguments.Name();
-        return new Verb("resume", "Go on with the update of a component that was paused", "pryvd component resume core") { name }
-        .Does(kit, call => ComponentChange.Run(call, call.Value(name), "resume", "is updated again"));
+        return new Verb("resume", "Resume the paused update of a component", "pryvd component resume core") { name }
+        .Does(kit, call => ComponentChange.Run(call, call.Value(name), "resume", "resumes its update"));
     }
 }

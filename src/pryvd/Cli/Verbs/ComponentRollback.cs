@@ -13,12 +13,12 @@ internal static class ComponentRollback
     public static Verb Create(Kit kit)
     {
         var name = ComponentArguments.Name();
-        var to = Versions.Option("--to", "The version that comes back [default: the last one that differs and ran]");
+        var to = Versions.Option("--to", "The version to restore [default: the last different version that ran]");
         var detach = ComponentArguments.Detach();
         var yes = Flags.Yes();
-        var data = new Option<bool>("--data") { Description = "With the data from just before the update, which 'update: { rollback: data }' keeps. What was written since is put aside for a day" };
+        var data = new Option<bool>("--data") { Description = "Also restore the data from just before the update, which 'update: { rollback: data }' keeps. Newer data is kept aside for a day" };
         return new Verb(
-            "rollback", "Bring back a former version of a component, as a new version; after a 'delete' the last one, with its data", "pryvd component rollback core", "pryvd component rollback core --to 3 --yes", "pryvd component rollback core --data") { name, to, data, detach, yes }
+            "rollback", "Restore a previous version of a component as a new version; after a 'delete', the last version with its data", "pryvd component rollback core", "pryvd component rollback core --to 3 --yes", "pryvd component rollback core --data") { name, to, data, detach, yes }
         .Does(kit, async call =>
         {
             var component = call.Value(name);
@@ -31,18 +31,18 @@ internal static class ComponentRollback
             // Until 0.6: while a node is older than 0.5, this command starts the restores itself.
             var kept = call.Value(data) && !former.WithData ? await KeptAsync(call, component, version, call.Value(yes)) : [];
 
-            // The former version may fail with the newer data, so it is not waited for before it has its own again.
+            // Do not wait for health before the data is restored, because the previous version may fail with the newer data.
             await new Applying(call, ComponentFiles.None, former).Run(call.Value(yes), call.Value(detach) || kept.Count > 0, ifVersion: null);
             var code = ExitCode.Done;
             foreach (var instance in kept)
             {
                 var reply = await BackupRestore.SendAsync(call, new RestoreBackupRequest { Instance = instance, Copy = RestoreJob.Kept, Cause = "component rollback --data" });
-                code = Math.Max(code, await JobStart.FollowAsync(call, reply, call.Value(detach), $"brings the former data of {Visible.Of(instance)} back"));
+                code = Math.Max(code, await JobStart.FollowAsync(call, reply, call.Value(detach), $"restores the previous data of {Visible.Of(instance)}"));
             }
 
             if (history.Deleted is null && !call.Output.IsJson)
             {
-                Report.Note(call.Terminal, $"the component file is as it was, and its next apply brings back what was taken back; 'pryvd component export {Visible.Of(component)}' writes what runs now.");
+                Report.Note(call.Terminal, $"the component file is unchanged, so applying it again undoes this rollback; 'pryvd component export {Visible.Of(component)}' prints the file of the running version.");
             }
 
             return code;
@@ -56,14 +56,14 @@ internal static class ComponentRollback
         return plan.ReturnsData;
     }
 
-    /// <summary>The instances whose data from before the update is kept, once somebody has agreed.</summary>
+    /// <summary>Returns the instances that have a copy of their data from before the update, after the user confirms.</summary>
     private static async Task<IReadOnlyList<string>> KeptAsync(Call call, string component, long version, bool yes)
     {
         var reply = await call.Read(options => call.Daemon.Components.GetComponentAsync(new GetComponentRequest { Name = component, Mode = new ReadMode() }, options));
         var kept = reply.Component.Instances.Where(instance => instance.Standby is { } standby && standby.KeptVersion > version).ToList();
         if (kept.Count == 0)
         {
-            throw CliException.Failed($"No data of {Visible.Of(component)} is kept from after version {version} and before the next one.", "with 'update: { rollback: data }' in its file each update keeps it; 'pryvd backup restore' brings a backup");
+            throw CliException.Failed($"No data of {Visible.Of(component)} is kept from after version {version} and before the next one.", "with 'update: { rollback: data }' in its file, each update keeps a copy of the data; 'pryvd backup restore' restores a backup");
         }
 
         var now = call.Terminal.Clock.GetUtcNow().ToUnixTimeMilliseconds();

@@ -13,7 +13,7 @@ internal static class ComponentScale
 {
     public static Verb Create(Kit kit)
     {
-        var target = new Argument<string>("COMPONENT=COUNT") { Description = "The component, and how many instances it shall have; or a part, and how many programs of it (wiki/worker=3)" };
+        var target = new Argument<string>("COMPONENT=COUNT") { Description = "The component and its number of instances; or a part and its number of processes (wiki/worker=3)" };
         target.Validators.Add(result =>
         {
             if (result.Tokens is [{ Value: var text }] && !TryRead(text, out _, out _))
@@ -29,7 +29,7 @@ internal static class ComponentScale
         {
             _ = TryRead(call.Value(target), out var scaled, out var count);
 
-            // Of an instance the daemon says what to do instead.
+            // If an instance is named, the daemon returns an error with advice.
             var isPart = scaled.Contains('/', StringComparison.Ordinal) && !InstanceId.TryParse(scaled, out _);
             var name = isPart ? scaled.Split('/')[0] : scaled;
             if (!isPart && SpecOf(await ComponentChange.Look(call, name)) is { } spec && WhatNewOnesHave(spec, count) is { } what)
@@ -41,12 +41,13 @@ internal static class ComponentScale
                 new ScaleComponentRequest { RequestId = id, Name = scaled, Count = count }, options));
             var found = call.Value(detach) ? [] : await new HealthyWait(call) { Lasting = isPart ? Applying.ToldWithin : TimeSpan.Zero }.Run(new Dictionary<string, long> { [name] = reply.Versions[0] });
             var isRunning = found.Any(component => !component.Stopped);
-            var how = call.Value(detach) ? $"'pryvd component show {name}' shows how far it is" : isRunning ? "all are healthy" : "none runs, since it is stopped";
+            var health = isRunning ? "all are healthy" : "none runs, since it is stopped";
+            var how = call.Value(detach) ? $"'pryvd component show {name}' shows the progress" : health;
             call.Output.Print(Applying.Shape(reply, isRunning), $"{scaled} has {count} {(isPart ? "program" : "instance")}{(count == 1 ? "" : "s")} now; {how}.");
         });
     }
 
-    /// <summary>Null where the cluster is of a newer version, whose specs this one cannot read.</summary>
+    /// <summary>Returns null if the cluster runs a newer version whose specs this CLI cannot read.</summary>
     private static ComponentSpec? SpecOf(Component? component)
     {
         try
@@ -59,8 +60,10 @@ internal static class ComponentScale
         }
     }
 
-    /// <summary>Nobody should take a second, empty database for a copy of the first one.</summary>
-    /// <returns>Null where there is no new instance that keeps data, also because the count will be refused.</returns>
+    /// <summary>
+    /// Warns that new instances start empty, so that a user does not mistake a second database for a copy of the first.
+    /// </summary>
+    /// <returns>Null if no new instance keeps data, or if the count will be rejected.</returns>
     private static string? WhatNewOnesHave(ComponentSpec spec, int count)
     {
         if (!spec.KeepsData || count <= spec.Count || count > ComponentSpec.MaxCount || spec.Count == 0)
@@ -69,9 +72,9 @@ internal static class ComponentScale
         }
 
         var (isOne, parts) = (count == spec.Count + 1, spec.Parts.Where(part => part.Folders.Count > 0).Select(part => part.Name).ToList());
-        return $"{spec.Name}/{spec.Count}{(isOne ? " gets" : $" to {spec.Name}/{count - 1} get")} nothing of the data of {spec.Name}/0: {(isOne ? "it begins" : "each begins")} with an empty folder"
-            + $"{(parts.Count == 0 ? "" : $", and {string.Join(", ", parts)} of its own")}, or goes on with what it left when it was there before. "
-            + "Copies of the same data are 'replicas' in the component file; what keeps nothing has 'home: anywhere' there.";
+        return $"{spec.Name}/{spec.Count}{(isOne ? " gets" : $" to {spec.Name}/{count - 1} get")} none of the data of {spec.Name}/0: {(isOne ? "it begins" : "each begins")} with an empty folder"
+            + $"{(parts.Count == 0 ? "" : $", and {string.Join(", ", parts)} of its own")}, or continues with its own earlier data if it existed before. "
+            + "For copies of the same data, set 'replicas' in the component file; for a stateless component, set 'home: anywhere'.";
     }
 
     private static bool TryRead(string text, out string name, out int count)

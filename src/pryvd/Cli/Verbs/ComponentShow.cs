@@ -15,7 +15,7 @@ internal static class ComponentShow
         var target = ComponentArguments.Target();
         var stale = Flags.Stale();
         return new Verb(
-            "show", "Show a component's instances and how each of their parts is, and with -o json its whole spec; of one that ended by itself its last output, too",
+            "show", "Show a component's instances and parts, and the last output of an instance that exited; with -o json also its full spec",
             "pryvd component show core", "pryvd component show core/0") { target, stale }
         .Does(kit, async call =>
         {
@@ -53,7 +53,7 @@ internal static class ComponentShow
         });
     }
 
-    /// <summary>With what instances can go on when their machine is gone.</summary>
+    /// <summary>Prints the standbys to which instances can fail over.</summary>
     private static void PrintStandbys(Call call, Component component)
     {
         var kept = component.Instances.Where(instance => instance.Standby is not null).ToList();
@@ -73,7 +73,7 @@ internal static class ComponentShow
         table.Print(call.Terminal);
     }
 
-    /// <summary>Of what runs at set times.</summary>
+    /// <summary>Prints the next and past runs of scheduled instances.</summary>
     private static void PrintRuns(Call call, Component component)
     {
         var scheduled = component.Instances.Where(instance => instance.NextRunMs > 0 || instance.Runs.Count > 0).ToList();
@@ -85,7 +85,7 @@ internal static class ComponentShow
         var table = new TextTable("RUN OF", "STARTED", "TOOK", "RESULT");
         foreach (var instance in scheduled)
         {
-            table.Row(instance.Id, instance.NextRunMs == 0 ? "" : call.Output.Time(instance.NextRunMs), "", instance.NextRunMs == 0 ? "it never comes" : "next");
+            table.Row(instance.Id, instance.NextRunMs == 0 ? "" : call.Output.Time(instance.NextRunMs), "", instance.NextRunMs == 0 ? "no further run" : "next");
             foreach (var run in instance.Runs)
             {
                 table.Row(instance.Id, call.Output.Time(run.StartMs), DurationText.Of(TimeSpan.FromMilliseconds(run.EndMs - run.StartMs)), run.Failure == "" ? "done" : $"failed: {run.Failure}");
@@ -96,7 +96,7 @@ internal static class ComponentShow
         table.Print(call.Terminal);
     }
 
-    /// <summary>How far copies are the leader alone knows. Without one the rest is shown.</summary>
+    /// <summary>Only the leader knows replica positions. Without a leader they are omitted.</summary>
     private static async Task<Component> WithPositions(Call call, Component component)
     {
         try
@@ -118,7 +118,7 @@ internal static class ComponentShow
     private static void KeepOnly(Component component, string id)
     {
         var instance = component.Instances.FirstOrDefault(item => item.Id == id)
-            ?? throw new CliException(ExitCode.NotFound, $"There is no instance {Visible.Of(id)}; 'pryvd component show {component.Name}' shows those that there are.");
+            ?? throw new CliException(ExitCode.NotFound, $"There is no instance {Visible.Of(id)}; 'pryvd component show {component.Name}' shows those that exist.");
         component.Instances.Clear();
         component.Instances.Add(instance);
     }

@@ -10,12 +10,12 @@ internal static class ComponentStop
     public static Verb Create(Kit kit)
     {
         var name = ComponentArguments.Name();
-        var detach = new Option<bool>("--detach") { Description = "Do not wait until all instances have ended [default: wait 5m, or --timeout]" };
+        var detach = new Option<bool>("--detach") { Description = "Do not wait until all instances have exited [default: wait 5m, or --timeout]" };
         var yes = Flags.Yes();
         return new Verb("stop", "Stop all instances of a component; their homes stay", "pryvd component stop core", "pryvd component stop core --yes") { name, detach, yes }
         .Does(kit, async call =>
         {
-            // Of a single instance the daemon says what to do instead.
+            // If a single instance is named, the daemon returns an error with advice.
             var component = call.Value(name);
             var running = component.Contains('/', StringComparison.Ordinal) ? 0 : (await ComponentChange.Look(call, component)).Instances.Count(instance => instance.Wanted);
             if (running > 0)
@@ -36,5 +36,5 @@ internal static class ComponentStop
     }
 
     private static string What(string component, int running) =>
-        $"{(running == 1 ? $"The only instance of {component} stops" : $"All {running} instances of {component} stop")}. Nothing of it serves until 'pryvd component start {component}'.";
+        $"{(running == 1 ? $"The only instance of {component} stops" : $"All {running} instances of {component} stop")}. The component is unavailable until 'pryvd component start {component}'.";
 }

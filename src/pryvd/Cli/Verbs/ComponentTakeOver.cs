@@ -12,12 +12,12 @@ namespace Pryvd.Cli.Verbs;
 [SupportedOSPlatform("linux")]
 internal static class ComponentTakeOver
 {
-    /// <summary>What a copy brings along in a second, on usual disks.</summary>
+    /// <summary>Typical disk copy speed, used to estimate the duration.</summary>
     private const double BytesASecond = 100e6;
 
     public static Verb Create(Kit kit)
     {
-        var file = new Argument<string[]>("FILE") { Description = "The compose file with those that change it, or the component file that was made of it", Arity = ArgumentArity.OneOrMore };
+        var file = new Argument<string[]>("FILE") { Description = "The compose file and its override files, or the component file imported from them", Arity = ArgumentArity.OneOrMore };
         var project = new Option<string?>("--project") { Description = "Name of the project in compose [default: as in the file]", HelpName = "NAME" };
         var yes = Flags.Yes();
         return new Verb("take-over", "Bring a running compose project of this machine into the cluster, with its data", "pryvd component take-over compose.yaml", "pryvd component take-over wiki.yaml --project docs --yes") { file, project, yes }
@@ -36,11 +36,11 @@ internal static class ComponentTakeOver
             var units = starters.Units(name, note.Folder);
             if (starters.Holding(units).ToList() is [var unit, ..])
             {
-                throw CliException.Failed($"{unit} runs {name} and would start it again as soon as it stops.", $"'systemctl disable --now {unit}', start the project with 'docker compose up -d' in {note.Folder}, and try again");
+                throw CliException.Failed($"{unit} runs {name} and would restart it as soon as it stops.", $"'systemctl disable --now {unit}', start the project with 'docker compose up -d' in {note.Folder}, and try again");
             }
 
-            Show(call, containers, folders, mounts, units.Select(starter => $"Disables: {starter}, which starts {name}").Concat(starters.Lines(name, note.Folder).Select(line => $"Stays: {line}, which starts {name}; take it out")));
-            await Question.Confirm(call, call.Value(yes), $"{name} stops while its last changes are copied, and {spec.Name} starts in its place. If that does not get healthy, {name} starts again.");
+            Show(call, containers, folders, mounts, units.Select(starter => $"Disables: {starter}, which starts {name}").Concat(starters.Lines(name, note.Folder).Select(line => $"Stays: {line}, which starts {name}; remove it yourself")));
+            await Question.Confirm(call, call.Value(yes), $"{name} stops while its last changes are copied, and {spec.Name} starts in its place. If the component does not become healthy, {name} is started again.");
 
             File.Delete(own.Folder.Log);
             await given.GiveAsync(call);
@@ -49,8 +49,8 @@ internal static class ComponentTakeOver
                 .RunAsync(note, call.Terminal.Clock);
             call.Output.Print(
                 new JsonObject { ["component"] = spec.Name, ["project"] = name },
-                $"When you need them no more, remove the former containers with 'docker compose -p {name} rm', and their volumes with 'docker volume rm'.",
-                $"To go back instead: 'pryvd component stop {spec.Name}', then 'docker compose up -d --force-recreate' in the folder of the project. What was written since then is in {own.HomeOf(spec.Name)}.");
+                $"When you no longer need them, remove the old containers with 'docker compose -p {name} rm', and their volumes with 'docker volume rm'.",
+                $"To roll back instead: 'pryvd component stop {spec.Name}', then 'docker compose up -d --force-recreate' in the project folder. Data written since the take-over is in {own.HomeOf(spec.Name)}.");
         });
     }
 
@@ -69,7 +69,7 @@ internal static class ComponentTakeOver
             .. folders.Zip(sizes, (folder, size) => $"Copies: {folder.Name} to {folder.Place[1..]} in the home{(folder.IsFile ? "" : $", {PresentFigures.Size(size)}")}"),
             .. left.Select(name => $"Leaves: {name}"),
             .. starters,
-            $"Takes: about {DurationText.Of(TimeSpan.FromSeconds(1 + Math.Ceiling(sizes.Sum() / BytesASecond)))} while all of it runs; then it stands still for as long as its programs need to stop and start",
+            $"Takes: about {DurationText.Of(TimeSpan.FromSeconds(1 + Math.Ceiling(sizes.Sum() / BytesASecond)))} while the project keeps running; then it is down for as long as its programs need to stop and start",
         ];
         lines.ToList().ForEach(line => call.Terminal.Out.WriteLine(Visible.Of(line)));
     }

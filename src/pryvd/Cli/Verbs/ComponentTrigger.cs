@@ -13,9 +13,9 @@ internal static class ComponentTrigger
     public static Verb Create(Kit kit)
     {
         var target = ComponentArguments.Target();
-        var detach = new Option<bool>("--detach") { Description = "Do not wait until it has ended [default: wait, at most for --timeout]" };
+        var detach = new Option<bool>("--detach") { Description = "Do not wait for the run to finish [default: wait, at most for --timeout]" };
         return new Verb(
-            "trigger", "Run what has a schedule now, wait until it has ended, and show its output",
+            "trigger", "Run a scheduled component now, wait for it to finish, and show its output",
             "pryvd component trigger nightly", "pryvd component trigger nightly --detach") { target, detach }
         .Does(kit, async call =>
         {
@@ -24,7 +24,7 @@ internal static class ComponentTrigger
             var reply = await ComponentChange.Ask(call, name, "restart");
             if (call.Value(detach))
             {
-                call.Output.Print(Shapes.Write(reply), $"{name} runs now; 'pryvd component show {name}' shows what becomes of it.");
+                call.Output.Print(Shapes.Write(reply), $"{name} was triggered; 'pryvd component show {name}' shows the result.");
                 return;
             }
 
@@ -35,11 +35,27 @@ internal static class ComponentTrigger
     private static List<Instance> Chosen(Component component, string name)
     {
         var chosen = component.Instances.Where(instance => name == component.Name || instance.Id == name).ToList();
-        return component.Stopped ? throw CliException.Failed($"{component.Name} is stopped.", $"'pryvd component start {component.Name}' lets it run again")
-            : chosen.Count == 0 ? throw new CliException(ExitCode.NotFound, $"There is no instance {Visible.Of(name)}; 'pryvd component show {component.Name}' shows those that there are.")
-            : chosen.Exists(HasNoSchedule) ? throw CliException.Failed($"{component.Name} has no schedule.", $"'pryvd component restart {name}' starts anew what runs all the time, or was to run once")
-            : chosen.Find(instance => instance.State != ComponentText.Scheduled) is { } busy ? throw CliException.Failed($"{busy.Id} does not wait for its next run: it is {busy.State.Replace('_', ' ')}.", $"'pryvd logs {busy.Id} -f' follows what it writes; 'pryvd component restart {name}' starts it anew")
-            : chosen;
+        if (component.Stopped)
+        {
+            throw CliException.Failed($"{component.Name} is stopped.", $"'pryvd component start {component.Name}' starts it");
+        }
+
+        if (chosen.Count == 0)
+        {
+            throw new CliException(ExitCode.NotFound, $"Instance {Visible.Of(name)} does not exist; 'pryvd component show {component.Name}' lists the instances.");
+        }
+
+        if (chosen.Exists(HasNoSchedule))
+        {
+            throw CliException.Failed($"{component.Name} has no schedule.", $"'pryvd component restart {name}' restarts a service or reruns a one-time task");
+        }
+
+        if (chosen.Find(instance => instance.State != ComponentText.Scheduled) is { } busy)
+        {
+            throw CliException.Failed($"{busy.Id} is not waiting for its next run: it is {busy.State.Replace('_', ' ')}.", $"'pryvd logs {busy.Id} -f' follows its output; 'pryvd component restart {name}' restarts it");
+        }
+
+        return chosen;
     }
 
     private static bool HasNoSchedule(Instance instance) => instance is { NextRunMs: 0, Runs.Count: 0 };
@@ -54,7 +70,8 @@ internal static class ComponentTrigger
         {
             var there = now.Values.SelectMany(component => component.Instances).ToList();
 
-            // Somebody may have set back the clock of the cluster, or stopped the component.
+            // Test for a different start time, not a later one, because the cluster clock may have been set back. The component
+            // may also have been stopped.
             foreach (var instance in there.Where(instance => open.TryGetValue(instance.Id, out var last) && (instance.Runs.FirstOrDefault()?.StartMs ?? last) != last))
             {
                 open.Remove(instance.Id);
@@ -62,17 +79,41 @@ internal static class ComponentTrigger
                 Report.Note(call.Terminal, $"{instance.Id} {(instance.Runs[0].Failure == "" ? "is done" : $"failed: {instance.Runs[0].Failure}")}");
             }
 
-            // What cannot even be started is tried again until somebody helps. What has ended is started again a few times at most.
+            // An instance that cannot be started is retried until an operator fixes it. One that has exited is retried only a few
+            // times.
             var left = there.FindAll(instance => open.ContainsKey(instance.Id));
             stuck.Look(left.FindAll(instance => !ComponentText.HasEnded(instance)));
-            return open.Count == 0 ? Task.FromResult(true)
-                : now.Count == 0 ? throw new CliException(ExitCode.NotFound, $"{name} was deleted before it had ended.")
-                : open.Keys.FirstOrDefault(id => left.Find(instance => instance.Id == id) is not { } instance || HasNoSchedule(instance)) is { } lost ? throw new CliException(
-                    ExitCode.Conflict, $"Somebody has changed {name} meanwhile, and {lost} has no schedule any more.", $"'pryvd component show {name.Split('/')[0]}' shows what runs now")
-                : now.Values.Any(component => component.Stopped) && !left.Exists(instance => instance.Wanted) ? throw new CliException(ExitCode.Conflict, $"Somebody has stopped {name} meanwhile.", $"'pryvd component start {name.Split('/')[0]}' lets it run again")
-                : left.TrueForAll(stuck.Has) ? throw CliException.Failed($"{string.Join("; ", left.Select(instance => $"{instance.Id} cannot run on {instance.Node}: {instance.Detail.TrimEnd('.')}"))}.", $"'pryvd component explain {left[0].Id}' says why; it is tried again meanwhile")
-                : deadline.IsOver ? throw CliException.Failed($"{string.Join(", ", open.Keys)} still runs after {DurationText.Of(patience)}.", "it goes on by itself; --timeout waits longer")
-                : Task.FromResult(false);
+            if (open.Count == 0)
+            {
+                return Task.FromResult(true);
+            }
+
+            if (now.Count == 0)
+            {
+                throw new CliException(ExitCode.NotFound, $"{name} was deleted before the run finished.");
+            }
+
+            if (open.Keys.FirstOrDefault(id => left.Find(instance => instance.Id == id) is not { } instance || HasNoSchedule(instance)) is { } lost)
+            {
+                throw new CliException(ExitCode.Conflict, $"{name} was changed in the meantime, and {lost} no longer has a schedule.", $"'pryvd component show {name.Split('/')[0]}' shows what runs now");
+            }
+
+            if (now.Values.Any(component => component.Stopped) && !left.Exists(instance => instance.Wanted))
+            {
+                throw new CliException(ExitCode.Conflict, $"{name} was stopped in the meantime.", $"'pryvd component start {name.Split('/')[0]}' starts it");
+            }
+
+            if (left.TrueForAll(stuck.Has))
+            {
+                throw CliException.Failed($"{string.Join("; ", left.Select(instance => $"{instance.Id} cannot run on {instance.Node}: {instance.Detail.TrimEnd('.')}"))}.", $"'pryvd component explain {left[0].Id}' shows why; retries continue");
+            }
+
+            if (deadline.IsOver)
+            {
+                throw CliException.Failed($"{string.Join(", ", open.Keys)} is still running after {DurationText.Of(patience)}.", "the run continues; use --timeout to wait longer");
+            }
+
+            return Task.FromResult(false);
         });
 
         foreach (var (instance, _) in ended)
@@ -83,7 +124,7 @@ internal static class ComponentTrigger
         var failed = ended.Where(item => item.Run.Failure != "").Select(item => item.Instance.Id).ToList();
         if (failed.Count > 0)
         {
-            throw CliException.Failed($"{string.Join(", ", failed)} failed.", $"'pryvd logs {failed[0]}' shows all that it wrote");
+            throw CliException.Failed($"{string.Join(", ", failed)} failed.", $"'pryvd logs {failed[0]}' shows its full output");
         }
 
         call.Output.Print(new JsonObject { ["instances"] = JsonText.Array(ended, item => ComponentShapes.Instance(item.Instance)) }, $"{name} is done.");

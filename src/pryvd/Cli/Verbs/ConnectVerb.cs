@@ -6,15 +6,15 @@ using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
-/// <summary>The far end of <see cref="SshPipe"/>.</summary>
+/// <summary>The remote end of <see cref="SshPipe"/>.</summary>
 internal static class ConnectVerb
 {
     public static Verb Create(Kit kit)
     {
-        var verb = new Verb(SshPipe.Verb, "Join standard input and output with the daemon's socket; a client on another machine starts it over ssh", $"pryvd {SshPipe.Verb}") { Hidden = true };
+        var verb = new Verb(SshPipe.Verb, "Connect standard input and output to the daemon's socket; remote clients run this over ssh", $"pryvd {SshPipe.Verb}") { Hidden = true };
         return verb.Does(kit, async call =>
         {
-            var output = JoinedPipe.Output(call.Terminal.Pipe ?? throw CliException.Usage("The connection is for programs; a terminal cannot take it."));
+            var output = JoinedPipe.Output(call.Terminal.Pipe ?? throw CliException.Usage("This command is for programs and cannot write to a terminal."));
             await using var daemon = await OpenAsync(call);
             await await Task.WhenAny(JoinedPipe.Input(call.Terminal.In).CopyToAsync(daemon, call.Stop), daemon.CopyToAsync(output, call.Stop));
         });
@@ -28,7 +28,7 @@ internal static class ConnectVerb
         }
         catch (SocketException refused)
         {
-            // Explained as any other call to a daemon that is not there.
+            // Wrapped so that the user sees the usual message for an unreachable daemon.
             throw new RpcException(new Status(StatusCode.Unavailable, refused.Message, refused));
         }
     }

@@ -9,8 +9,8 @@ internal static class ContextRemove
 {
     public static Verb Create(Kit kit)
     {
-        var name = new Argument<string>("NAME") { Description = "As 'context list' shows it" };
-        return new Verb("remove", "Forget a cluster; nothing happens to it", "pryvd context remove prod") { name }.Does(kit, call =>
+        var name = new Argument<string>("NAME") { Description = "Name of the context, as shown by 'context list'" };
+        return new Verb("remove", "Remove a saved context; the cluster itself is not affected", "pryvd context remove prod") { name }.Does(kit, call =>
         {
             var file = ContextFile.Read(call.Terminal);
             var gone = call.Value(name);
@@ -22,7 +22,7 @@ internal static class ContextRemove
             var wasUsed = file.Current == gone;
             file.Current = wasUsed ? ContextFile.Default : file.Current;
             file.Write();
-            call.Output.Print(new JsonObject { ["name"] = gone }, wasUsed ? $"{gone} is forgotten. Commands go to the daemon of this machine again." : $"{gone} is forgotten.");
+            call.Output.Print(new JsonObject { ["name"] = gone }, wasUsed ? $"Context {gone} was removed. Commands go to the daemon of this machine again." : $"Context {gone} was removed.");
             return Task.CompletedTask;
         });
     }

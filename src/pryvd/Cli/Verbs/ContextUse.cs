@@ -9,7 +9,7 @@ internal static class ContextUse
 {
     public static Verb Create(Kit kit)
     {
-        var name = new Argument<string>("NAME") { Description = $"As 'context list' shows it; '{ContextFile.Default}' is the daemon of this machine" };
+        var name = new Argument<string>("NAME") { Description = $"Name of the context, as shown by 'context list'; '{ContextFile.Default}' is the daemon of this machine" };
         return new Verb("use", "Send commands to this cluster from now on", "pryvd context use prod", "pryvd context use default") { name }.Does(kit, call =>
         {
             var file = ContextFile.Read(call.Terminal);

@@ -20,17 +20,17 @@ internal static class DevVerb
                 result.AddError($"--nodes takes 1 to {DevCluster.MostNodes}.");
             }
         });
-        var folder = new Option<string?>("--data-dir") { Description = "Where the data of all nodes lies [default: ~/.local/state/pryvd-dev; of root /var/lib/pryvd-dev]", HelpName = "PATH" };
+        var folder = new Option<string?>("--data-dir") { Description = "Data folder for all nodes [default: ~/.local/state/pryvd-dev; for root /var/lib/pryvd-dev]", HelpName = "PATH" };
         var bare = new Option<bool>("--no-examples") { Description = "Do not apply the example components" };
-        var reset = new Option<bool>("--reset") { Description = "Remove the data of the last start first" };
+        var reset = new Option<bool>("--reset") { Description = "Delete the data of the previous run first" };
         return new Verb(
-            "dev", "Run a whole cluster on this machine until Ctrl-C; a second start goes on with its data", "pryvd dev", "pryvd dev --nodes 5 --data-dir ./dev")
+            "dev", "Run a whole cluster on this machine until Ctrl-C; the next run reuses its data", "pryvd dev", "pryvd dev --nodes 5 --data-dir ./dev")
         { nodes, folder, bare, reset }.Does(kit, async call =>
         {
             var path = Path.GetFullPath(call.Value(folder) ?? DefaultFolder(call.Terminal));
             if (!DevNode.Fits(path))
             {
-                throw CliException.Failed($"The path of the data folder is too long for the sockets in it: {path}", "name a shorter one, such as --data-dir /tmp/pryvd-dev");
+                throw CliException.Failed($"The path of the data folder is too long for the sockets in it: {path}", "use a shorter path, such as --data-dir /tmp/pryvd-dev");
             }
 
             using var own = Take(path);
@@ -43,7 +43,7 @@ internal static class DevVerb
             await using var cluster = DevCluster.Start(path, call.Value(nodes));
             if (Environment.IsPrivilegedProcess && DevFolder.Closed(path) is { } closed)
             {
-                Report.Note(call.Terminal, $"components with a 'user' cannot start here, because {closed} is closed to other users; 'chmod o+x {closed}' opens the way, or --data-dir names another place.");
+                Report.Note(call.Terminal, $"components with a 'user' cannot start here, because other users cannot access {closed}; run 'chmod o+x {closed}', or choose another folder with --data-dir.");
             }
 
             try
@@ -58,7 +58,7 @@ internal static class DevVerb
             }
             catch (OperationCanceledException) when (call.Stop.IsCancellationRequested)
             {
-                await call.Terminal.Out.WriteLineAsync("Stopped before the cluster was whole; start again to go on.");
+                await call.Terminal.Out.WriteLineAsync("Stopped before the cluster was complete; run the command again to continue.");
             }
             catch (DevException problem)
             {
@@ -77,7 +77,7 @@ internal static class DevVerb
         }
         catch (DevException taken)
         {
-            throw new CliException(ExitCode.Conflict, taken.Message, "end that one first, or name another place with --data-dir");
+            throw new CliException(ExitCode.Conflict, taken.Message, "stop that one first, or choose another folder with --data-dir");
         }
     }
 
@@ -89,7 +89,7 @@ internal static class DevVerb
         }
         catch (DevException foreign)
         {
-            throw new CliException(ExitCode.Conflict, foreign.Message, "name another place with --data-dir, or move that folder away");
+            throw new CliException(ExitCode.Conflict, foreign.Message, "choose another folder with --data-dir, or move that folder away");
         }
     }
 

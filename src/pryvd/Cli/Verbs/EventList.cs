@@ -13,9 +13,9 @@ internal static class EventList
 
     public static Verb Create(Kit kit)
     {
-        var since = Since.Option("Those of this time until now, or those after this position [default: the newest]");
-        var subject = new Option<string>("--subject") { Description = "Only of this subject, for example node/n1 or var/cluster/KEY", HelpName = "S" };
-        var limit = new Option<int?>("--limit") { Description = "At most this many, 1 to 1000 [default: 100, or all with a time]", HelpName = "N" };
+        var since = Since.Option("Only events since this time, or after this position [default: the newest]");
+        var subject = new Option<string>("--subject") { Description = "Only events of this subject, for example node/n1 or var/cluster/KEY", HelpName = "S" };
+        var limit = new Option<int?>("--limit") { Description = "Maximum number of events, 1 to 1000 [default: 100, or all if --since is a time]", HelpName = "N" };
         limit.Validators.Add(result =>
         {
             if (result.Tokens.Count == 1 && !(int.TryParse(result.Tokens[0].Value, out var count) && count is >= 1 and <= Since.MostEvents))
@@ -47,7 +47,7 @@ internal static class EventList
             call.Output.Print(json, table, "there are no events here.");
             if (moment is not null && events.Count == request.Limit)
             {
-                Report.Note(call.Terminal, $"these are the newest {events.Count}; there may be more in that time.");
+                Report.Note(call.Terminal, $"these are the newest {events.Count}; there may be more in that period.");
             }
 
             call.Output.Age(reply.Info);

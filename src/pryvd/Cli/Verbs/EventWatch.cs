@@ -10,10 +10,10 @@ internal static class EventWatch
 {
     public static Verb Create(Kit kit)
     {
-        var since = Since.Option("Begin with those of this time, or after this position [default: from now on]");
-        var subject = new Option<string>("--subject") { Description = "Only of this subject", HelpName = "S" };
+        var since = Since.Option("Start with the events since this time, or after this position [default: from now on]");
+        var subject = new Option<string>("--subject") { Description = "Only events of this subject", HelpName = "S" };
         return new Verb(
-            "watch", "Print each event as it happens, without gap or repeat, until Ctrl-C (exit 130)",
+            "watch", "Print each event as it happens, without gaps or duplicates, until Ctrl-C (exit 130)",
             "pryvd event watch", "pryvd event watch --since 10m", "pryvd event watch --since 1:120:0 -o json") { since, subject }
         .Does(kit, async call =>
         {
@@ -27,7 +27,7 @@ internal static class EventWatch
         });
     }
 
-    // Has a position from the start, so that a break before the first event loses nothing.
+    // The watch starts with a known position, so that a disconnect before the first event loses nothing.
     private static async Task<string> Newest(Call call)
     {
         var request = new ListEventsRequest { Limit = 1, Mode = new ReadMode { Stale = true } };

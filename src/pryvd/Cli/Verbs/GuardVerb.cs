@@ -6,17 +6,19 @@ using Pryvd.Guard;
 
 namespace Pryvd.Cli.Verbs;
 
-/// <summary>Only for help and wrong usage. The program starts the plain form of the guard before it makes a parser.</summary>
+/// <summary>
+/// Used for help and usage errors. A plain guard command line is handled at startup, before the parser is built.
+/// </summary>
 [SupportedOSPlatform("linux")]
 internal static class GuardVerb
 {
     public static Verb Create(Kit kit)
     {
         var folder = new Option<string>(GuardOptions.DataDirFlag) { Description = "Data folder of the daemon", HelpName = "PATH", DefaultValueFactory = _ => GuardOptions.DefaultDataDir };
-        var detach = new Option<bool>(GuardOptions.DetachFlag) { Description = "In a session of its own; says 'ready' and lets go of the standard streams" };
-        var end = new Option<bool>("--end") { Description = "End all that the guard of the data folder runs, then the guard itself" };
+        var detach = new Option<bool>(GuardOptions.DetachFlag) { Description = "Run in a new session, print 'ready' and close the standard streams" };
+        var end = new Option<bool>("--end") { Description = "Stop everything that the guard of the data folder runs, then the guard itself" };
         return new Verb(
-            "guard", "Run the parent of this node's instances, which outlives the daemon; the daemon starts one where none runs. --socket sets the guard's own socket",
+            "guard", "Run the parent process of this node's instances, which outlives the daemon; the daemon starts one if none is running. --socket sets the guard's own socket",
             "pryvd guard --data-dir /var/lib/pryvd") { folder, detach, end }
         .Does(kit, async call =>
         {
@@ -26,7 +28,7 @@ internal static class GuardVerb
             }
 
             return await GuardEnding.RunAsync(call.Value(folder)!) is { } left
-                ? throw CliException.Failed("The guard could not be ended.", left)
+                ? throw CliException.Failed("The guard could not be stopped.", left)
                 : ExitCode.Done;
         });
     }

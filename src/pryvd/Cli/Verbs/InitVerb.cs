@@ -6,7 +6,7 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class InitVerb
 {
-    // Long enough to make the authority's keys and write them to the disk.
+    // Long enough to generate the certificate authority's keys and write them to disk.
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(60);
 
     public static Verb Create(Kit kit)
@@ -36,13 +36,13 @@ internal static class InitVerb
 
     private static string[] Lines(InitReply reply) =>
     [
-        $"The cluster {reply.ClusterId} is there; {reply.Node} is its first node.",
+        $"Created cluster {reply.ClusterId}; {reply.Node} is its first node.",
         "",
         $"Recovery key: {reply.RecoveryKeyFile}",
-        "  It alone opens the cluster's keys when all voters are lost. Copy it to a safe place off this",
+        "  Only this key unlocks the cluster's keys if all voters are lost. Copy it to a safe place off this",
         "  machine (a password store, a sealed envelope), then delete the file here. It is written once.",
         "",
-        "To join the next node, put this token into a file there (it is good for one node), and join:",
+        "To add the next node, save this token (valid for one node) in a file on that machine, and join:",
         "",
         reply.Token,
         "",

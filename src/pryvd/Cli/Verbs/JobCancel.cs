@@ -10,8 +10,8 @@ internal static class JobCancel
     public static Verb Create(Kit kit)
     {
         var id = JobArguments.Id();
-        var now = new Option<bool>("--now") { Description = "Stop a command that runs for it [default: wait for its end]" };
-        return new Verb("cancel", "End a job and take back what can be taken back", "pryvd job cancel 12", "pryvd job cancel 12 --now") { id, now }.Does(kit, async call =>
+        var now = new Option<bool>("--now") { Description = "Stop a command that the job is running [default: wait for it to finish]" };
+        return new Verb("cancel", "Cancel a job and roll back as much as possible", "pryvd job cancel 12", "pryvd job cancel 12 --now") { id, now }.Does(kit, async call =>
         {
             var job = call.Value(id);
             var reply = await call.Write((request, options) => call.Daemon.Jobs.CancelJobAsync(new CancelJobRequest { RequestId = request, Id = job, Now = call.Value(now) }, options));

@@ -10,7 +10,7 @@ internal static class JobList
     public static Verb Create(Kit kit)
     {
         var stale = Flags.Stale();
-        return new Verb("list", "List the jobs that run and the last ones that ended, the newest first", "pryvd job list") { stale }.Does(kit, async call =>
+        return new Verb("list", "List running and recently finished jobs, newest first", "pryvd job list") { stale }.Does(kit, async call =>
         {
             var request = new ListJobsRequest { Mode = call.Mode(stale) };
             var reply = await call.Read(options => call.Daemon.Jobs.ListJobsAsync(request, options));

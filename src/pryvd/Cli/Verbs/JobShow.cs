@@ -9,7 +9,7 @@ internal static class JobShow
     public static Verb Create(Kit kit)
     {
         var (id, stale) = (JobArguments.Id(), Flags.Stale());
-        return new Verb("show", "Show one job: its steps, where it stands, who started it and why", "pryvd job show 12") { id, stale }.Does(kit, async call =>
+        return new Verb("show", "Show one job: its steps, its progress, who started it and why", "pryvd job show 12") { id, stale }.Does(kit, async call =>
         {
             var request = new GetJobRequest { Id = call.Value(id), Mode = call.Mode(stale) };
             var reply = await call.Read(options => call.Daemon.Jobs.GetJobAsync(request, options));

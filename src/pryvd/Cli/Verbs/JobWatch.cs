@@ -9,9 +9,9 @@ internal static class JobWatch
     public static Verb Create(Kit kit)
     {
         var id = JobArguments.Id();
-        var node = new Option<string>("--node") { Description = "Print only what its command wrote on this node, and end", HelpName = "NODE" };
+        var node = new Option<string>("--node") { Description = "Print only the output of the job's command on this node, then exit", HelpName = "NODE" };
         return new Verb(
-            "watch", "Follow a job, with what its commands write, until it ends (0: done, 1: anything else) or halts. Ctrl-C ends the watch, not the job",
+            "watch", "Follow a job and the output of its commands until it finishes (exit 0: done, 1: anything else) or halts. Ctrl-C stops the watch, not the job",
             "pryvd job watch 12", "pryvd job watch 12 --node n2") { id, node }
         .Does(kit, async call =>
         {

@@ -15,7 +15,7 @@ internal static class JoinVerb
         var peers = new Argument<string[]>("PEER") { Description = "HOST[:PORT] of a member; several may be given", Arity = ArgumentArity.OneOrMore };
         var tokenFile = new Option<string>("--token-file")
         {
-            Description = "File with the token, - for standard input; else PRYVD_TOKEN. A token never stands on a command line, where all can read it",
+            Description = "File with the token, or - for standard input; otherwise PRYVD_TOKEN. Tokens are not accepted as arguments, which other users can see",
             HelpName = "FILE",
         };
         var group = Flags.Group();
@@ -30,7 +30,7 @@ internal static class JoinVerb
             request.Token = await Token(call, call.Value(tokenFile));
             request.Vars.Add(new Dictionary<string, string>(await VarText.ReadMap(call.Value(vars), call.Terminal, call.Stop)));
             using var stream = call.Daemon.Cluster.Join(request, call.StreamOptions(call.Timeout));
-            await ProgressLines.Show(call, stream, "the join", "give the same command again: the token stays good for this node");
+            await ProgressLines.Show(call, stream, "the join", "run the same command again: the token remains valid for this node");
         });
     }
 
@@ -43,6 +43,6 @@ internal static class JoinVerb
 
         return call.Terminal.Environment(TokenVariable)?.Trim() is { Length: > 0 } token ? token : throw CliException.Usage(
             "A join needs a token, and none was given.",
-            $"make one with 'pryvd token create' on a member, and give it by --token-file FILE, --token-file - or {TokenVariable}");
+            $"create one with 'pryvd token create' on a member, and pass it with --token-file FILE, --token-file - or {TokenVariable}");
     }
 }

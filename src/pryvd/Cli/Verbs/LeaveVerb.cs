@@ -12,8 +12,8 @@ internal static class LeaveVerb
 
     public static Verb Create(Kit kit)
     {
-        var force = new Option<bool>("--force") { Description = "Without the cluster's consent: it is gone, or has removed this node already" };
-        var purge = new Option<bool>("--purge") { Description = "Delete the log and the state of the cluster, too, instead of putting them aside; the data of instances, in homes/, stays either way" };
+        var force = new Option<bool>("--force") { Description = "Leave without contacting the cluster, if it no longer exists or has already removed this node" };
+        var purge = new Option<bool>("--purge") { Description = "Delete the cluster's log and state instead of moving them aside; instance data in homes/ is kept either way" };
         var yes = Flags.Yes();
         return new Verb("leave", "Take this node out of its cluster", "pryvd leave", "pryvd leave --purge --yes", "pryvd leave --force --yes")
         { force, purge, yes }.Does(kit, async call =>
@@ -21,12 +21,12 @@ internal static class LeaveVerb
             var request = new LeaveRequest { Force = call.Value(force), Purge = call.Value(purge) };
             await Question.Confirm(call, call.Value(yes), What(request) + (call.Terminal.CanAsk ? await StrandedHomes.Find(call, node: null) : StrandedHomes.None).Warning);
             using var stream = call.Daemon.Cluster.Leave(request, call.StreamOptions(call.Timeout ?? _patience));
-            await ProgressLines.Show(call, stream, "the leave", "see 'pryvd status', and give the command again");
+            await ProgressLines.Show(call, stream, "the leave", "check 'pryvd status' and run the command again");
         });
     }
 
     private static string What(LeaveRequest request) =>
-        "This node leaves its cluster and forgets its identity; to come back it needs a new token. What runs here for the cluster is stopped."
-        + (request.Purge ? " Its log and its state are deleted; the data of instances is not." : " Its log and its state are put aside.")
-        + (request.Force ? " The cluster is not asked, and may still count this node as a member. Where no other voter is left, only the recovery key opens the cluster's secrets after that." : "");
+        "This node leaves its cluster and discards its identity; it needs a new token to rejoin. Its instances are stopped."
+        + (request.Purge ? " Its log and its state are deleted; the data of instances is not." : " Its log and its state are moved aside.")
+        + (request.Force ? " The cluster is not contacted and may still count this node as a member. If no other voter remains, only the recovery key can unlock the cluster's secrets afterwards." : "");
 }

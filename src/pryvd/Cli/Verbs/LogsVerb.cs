@@ -14,10 +14,10 @@ internal static class LogsVerb
     public static Verb Create(Kit kit)
     {
         var target = new Argument<string?>("INSTANCE") { Description = About, Arity = ArgumentArity.ZeroOrOne };
-        var part = new Option<string?>("--part") { Description = "Of what has parts: this one alone", HelpName = "PART" };
-        var follow = new Option<bool>("--follow", "-f") { Description = "Go on with what it writes, until Ctrl-C (exit 130)" };
-        var tail = new Option<int?>("--tail", "-n") { Description = "The last so many lines of each instance first; 0 for all that is kept [default: 100]", HelpName = "N" };
-        var since = Since.Option("Only what it wrote since then, or since the event at this position; all of it unless --tail says less");
+        var part = new Option<string?>("--part") { Description = "Only this part, for a component that has parts", HelpName = "PART" };
+        var follow = new Option<bool>("--follow", "-f") { Description = "Keep printing new output until Ctrl-C (exit 130)" };
+        var tail = new Option<int?>("--tail", "-n") { Description = "Start with the last N lines of each instance; 0 for all retained lines [default: 100]", HelpName = "N" };
+        var since = Since.Option("Only output since this time, or since the event at this position; all of it unless --tail limits it");
         var times = new Option<bool>("--timestamps", "-t") { Description = "Begin each line with its time" };
         var search = new LogSearchFlags();
         return new Verb("logs", "Print the output of an instance or a component, from any node", "pryvd logs core/0", "pryvd logs core/0 -f -n 20", "pryvd logs core -f -t", "pryvd logs core --since 10m", "pryvd logs wiki/db --since '2026-12-21 14:00' --until 15:00",
@@ -37,10 +37,10 @@ internal static class LogsVerb
             var until = Since.MomentMs(call, call.Value(search.Until));
             if (until is not null && call.Value(follow))
             {
-                throw CliException.Usage("--until ends what is shown, and -f goes on.", "leave one of them out");
+                throw CliException.Usage("--until and -f cannot be combined.", "leave one of them out");
             }
 
-            // wiki/db: of all instances that part.
+            // A name such as wiki/db selects that part in all instances.
             named = call.Value(part) is { Length: > 0 } name ? $"{named}/{name}" : named;
             var ofAll = named.Split('/') is [var component, var one] && !InstanceId.TryParse(named, out _) ? (Component: component, Part: one) : (Component: named, Part: "");
             var request = new ReadLogsRequest { Instance = ofAll.Component, Tail = most, Follow = call.Value(follow) };

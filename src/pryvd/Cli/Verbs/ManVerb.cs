@@ -5,7 +5,7 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Cli.Verbs;
 
-/// <summary>Prints the manual for the packages. People read it with man, so help does not list this verb.</summary>
+/// <summary>Prints the man pages for the packages. Hidden from help, because users read the pages with man.</summary>
 internal static class ManVerb
 {
     private const string Program = "pryvd";

@@ -7,7 +7,10 @@ using Pryvd.Cli.Parsing;
 
 namespace Pryvd.Cli.Verbs;
 
-/// <summary>For the completion of shells: names that begin with what is typed, one a line. Nobody waits for Tab, so this node's own copy answers or nothing does.</summary>
+/// <summary>
+/// Prints the names that start with the typed prefix, one per line, for shell completion. Completion must be fast, so only this
+/// node's local state is read.
+/// </summary>
 internal static class NamesVerb
 {
     private const int Most = 1_000;
@@ -15,9 +18,9 @@ internal static class NamesVerb
 
     public static Verb Create(Kit kit)
     {
-        var kind = new Argument<string>("KIND") { Description = "What is named" };
-        var typed = new Argument<string?>("TEXT") { Description = "How the names begin", DefaultValueFactory = _ => "" };
-        var verb = new Verb(NameKinds.Verb, "Print names for the completion of shells", "pryvd names nodes n") { kind, typed };
+        var kind = new Argument<string>("KIND") { Description = "Kind of names to print" };
+        var typed = new Argument<string?>("TEXT") { Description = "Prefix of the names", DefaultValueFactory = _ => "" };
+        var verb = new Verb(NameKinds.Verb, "Print names for shell completion", "pryvd names nodes n") { kind, typed };
         verb.Hidden = true;
         return verb.Does(kit, async call =>
         {

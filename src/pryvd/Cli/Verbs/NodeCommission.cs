@@ -16,21 +16,24 @@ internal static class NodeCommission
         var tags = Flags.Tags();
         var vars = Flags.Vars();
         return new Verb(
-            "commission", "Give a node its host-group, tags and vars, before or after it joins; remembered for good",
+            "commission", "Set a node's host-group, tags and vars, before or after it joins; they are stored permanently",
             "pryvd node commission n4 --group eu --tag disk=ssd --var rack=r2") { name, group, tags, vars }
         .Does(kit, async call =>
         {
-            // No node has a name with capitals.
+            // Node names are always lowercase.
             var request = new CommissionNodeRequest { Name = call.Value(name).ToLowerInvariant(), Group = call.Value(group) ?? "" };
             request.Tags.Add(Pairs.Distinct(call.Value(tags), "--tag").ToDictionary(pair => pair.Key, pair => pair.Value));
             request.Vars.Add(new Dictionary<string, string>(await VarText.ReadMap(call.Value(vars), call.Terminal, call.Stop)));
             var next = call.Output.IsJson ? "" : await NextStep(call, request.Name);
             var reply = await call.Write(request, options => call.Daemon.Nodes.CommissionNodeAsync(request, options));
-            call.Output.Print(Shapes.Write(reply), $"{Visible.Of(request.Name)} is commissioned; what was given is remembered.{Visible.Of(next)}");
+            call.Output.Print(Shapes.Write(reply), $"{Visible.Of(request.Name)} is commissioned; its settings are saved.{Visible.Of(next)}");
         });
     }
 
-    /// <summary>How a machine that was discovered becomes a node; empty for others, and when this node's copy of the state cannot be read.</summary>
+    /// <summary>
+    /// Returns join instructions for a discovered machine that has not joined yet. Empty for other names, or if the local state
+    /// cannot be read.
+    /// </summary>
     private static async Task<string> NextStep(Call call, string name)
     {
         try
@@ -38,7 +41,7 @@ internal static class NodeCommission
             var known = await call.Once(options => call.Daemon.Nodes.ListNodesAsync(new ListNodesRequest { Mode = new ReadMode { Stale = true } }, options));
             var machine = known.Machines.FirstOrDefault(machine => machine.Name == name && !machine.Joined);
             var peer = known.Nodes.FirstOrDefault(node => node.State == "ready")?.Address ?? "NODE";
-            return machine is null ? "" : $" It has not joined yet: make a token here with 'pryvd token create', and run on {name}{(machine.Address == "" ? "" : $" ({machine.Address})")} 'pryvd join {peer} --token-file FILE'.";
+            return machine is null ? "" : $" It has not joined yet: create a token here with 'pryvd token create', and run on {name}{(machine.Address == "" ? "" : $" ({machine.Address})")} 'pryvd join {peer} --token-file FILE'.";
         }
         catch (RpcException)
         {

@@ -5,7 +5,7 @@ namespace Pryvd.Cli.Verbs;
 internal static class NodeCordon
 {
     public static Verb Create(Kit kit) => NodeOperation.Create(
-        kit, "cordon", "Give a node no new instances; those that it has stay",
-        "is cordoned: it gets no new instances; 'pryvd node restore' ends that.",
+        kit, "cordon", "Stop placing new instances on a node; existing ones stay",
+        "is cordoned: it gets no new instances; 'pryvd node restore' undoes this.",
         "pryvd node cordon n2 --cause 'its fan is loud'");
 }

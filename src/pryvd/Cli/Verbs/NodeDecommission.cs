@@ -11,16 +11,16 @@ internal static class NodeDecommission
     public static Verb Create(Kit kit)
     {
         var name = new Argument<string>("NODE") { Description = "Name or id of the node" };
-        var cause = new Option<string>("--cause") { Description = "Why, for the history", HelpName = "TEXT" };
+        var cause = new Option<string>("--cause") { Description = "Reason, recorded in the history", HelpName = "TEXT" };
         var yes = Flags.Yes();
         var acceptLoss = NodeOperation.AcceptLoss();
         return new Verb(
-            "decommission", "Take a node out for good and revoke its certificate", "pryvd node decommission n3 --cause 'disk is dying'") { name, cause, yes, acceptLoss }
+            "decommission", "Remove a node permanently and revoke its certificate", "pryvd node decommission n3 --cause 'disk is dying'") { name, cause, yes, acceptLoss }
         .Does(kit, async call =>
         {
             var node = call.Value(name);
             var stranded = call.Value(yes) || call.Terminal.CanAsk ? await StrandedHomes.Find(call, node) : StrandedHomes.None;
-            await Question.Confirm(call, call.Value(yes), $"{node} goes for good: its certificate is revoked, and it can come back only with a new token.{stranded.Warning}");
+            await Question.Confirm(call, call.Value(yes), $"{node} is removed permanently: its certificate is revoked, and it can rejoin only with a new token.{stranded.Warning}");
             var reply = await call.Write((id, options) => call.Daemon.Nodes.DecommissionNodeAsync(
                 new DecommissionNodeRequest { RequestId = id, Node = node, Cause = call.Value(cause) ?? "", AcceptLoss = call.Value(acceptLoss) }, options));
             if (call.Value(yes) && stranded.LastCopies.Length > 0)

@@ -12,16 +12,16 @@ internal static class NodeDrain
     public static Verb Create(Kit kit)
     {
         var (name, cause) = (NodeOperation.Name(), NodeOperation.Cause());
-        var detach = new Option<bool>("--detach") { Description = "Do not wait until all that may go has gone [default: wait 5m, or --timeout]" };
+        var detach = new Option<bool>("--detach") { Description = "Do not wait until all movable instances have left [default: wait 5m, or --timeout]" };
         var acceptLoss = NodeOperation.AcceptLoss();
         return new Verb(
-            "drain", "Empty a node: it gets nothing new, and what may run elsewhere goes there, one instance of a component at a time",
+            "drain", "Empty a node: it gets no new instances, and movable ones go to other nodes, one per component at a time",
             "pryvd node drain n2 --cause 'new disk'", "pryvd node drain n2 --timeout 20m") { name, cause, detach, acceptLoss }
         .Does(kit, async call =>
         {
             var node = call.Value(name);
 
-            // Something may have left before the first look at what becomes of it.
+            // List the instances before the drain starts, because some may leave before the first poll.
             var before = call.Value(detach) ? [] : await InstancesOn.Node(call, node);
             var reply = await NodeOperation.Ask(call, "drain", node, call.Value(cause), call.Value(acceptLoss));
             var stays = call.Value(detach) ? [] : await Wait(call, node, before, reply);
@@ -31,7 +31,7 @@ internal static class NodeDrain
         });
     }
 
-    /// <summary>The cluster drains as a job, unless one of its nodes is too old for that.</summary>
+    /// <summary>The cluster runs the drain as a job, unless one of its nodes is too old to support jobs.</summary>
     private static async Task<IReadOnlyList<string>> Wait(Call call, string node, IReadOnlyList<Instance> before, WriteReply reply)
     {
         var job = reply.Versions is [var number] ? number : 0;
@@ -45,20 +45,28 @@ internal static class NodeDrain
         }
         catch (Exception) when (call.Stop.IsCancellationRequested)
         {
-            // The other one says that the job goes on.
+            // Let the job follower finish, because it prints that the job continues.
             await end.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
         }
 
-        wait.Unwell.ToList().ForEach(line => Report.Note(call.Terminal, $"not well yet: {line}"));
+        wait.Unwell.ToList().ForEach(line => Report.Note(call.Terminal, $"not healthy yet: {line}"));
         return await leaving;
     }
 
     private static string Said(string node, bool isDetached, IReadOnlyList<string> stays)
     {
-        var end = "'pryvd node restore' ends that.";
-        return isDetached ? $"{node} is being drained; 'pryvd component list' shows where its instances are; {end}"
-            : stays.Count == 0 ? $"{node} is drained: nothing is left there; {end}"
-            : $"{node} is drained; what waits for its home or does not run stays there: {string.Join(", ", stays.Select(Visible.Of))}; 'pryvd component move' takes it to another node with its data, {end}";
+        var end = "'pryvd node restore' ends the drain.";
+        if (isDetached)
+        {
+            return $"{node} is being drained; 'pryvd component list' shows where its instances are; {end}";
+        }
+
+        if (stays.Count == 0)
+        {
+            return $"{node} is drained: nothing is left there; {end}";
+        }
+
+        return $"{node} is drained; instances that are bound to their home or not running stay there: {string.Join(", ", stays.Select(Visible.Of))}; 'pryvd component move' moves an instance with its data, {end}";
     }
 }

@@ -11,7 +11,7 @@ internal static class NodeList
     public static Verb Create(Kit kit)
     {
         var stale = Flags.Stale();
-        return new Verb("list", "List the nodes, and the machines that sources of the cluster found", "pryvd node list", "pryvd node list --stale -o json") { stale }.Does(kit, async call =>
+        return new Verb("list", "List the nodes, and the machines that discovery sources have found", "pryvd node list", "pryvd node list --stale -o json") { stale }.Does(kit, async call =>
         {
             var request = new ListNodesRequest { Mode = call.Mode(stale) };
             var reply = await call.Read(options => call.Daemon.Nodes.ListNodesAsync(request, options));
@@ -37,7 +37,7 @@ internal static class NodeList
             call.Output.Print(json, table, "there are no nodes.");
             if (reply.MoreMachines > 0)
             {
-                Report.Note(call.Terminal, $"{reply.MoreMachines} more machines are known from sources; they do not fit here.");
+                Report.Note(call.Terminal, $"{reply.MoreMachines} more discovered machines are not shown, because the list is too long.");
             }
 
             reply.Notices.ToList().ForEach(notice => Report.Note(call.Terminal, notice));

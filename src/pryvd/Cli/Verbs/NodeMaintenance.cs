@@ -5,7 +5,7 @@ namespace Pryvd.Cli.Verbs;
 internal static class NodeMaintenance
 {
     public static Verb Create(Kit kit) => NodeOperation.Create(
-        kit, "maintenance", "Take a node to maintenance: it gets nothing new, keeps its instances, and may be off without being called silent",
-        "is in maintenance: it may be off, and what runs there is not given away; 'pryvd node restore' ends that.",
+        kit, "maintenance", "Put a node into maintenance: it keeps its instances, gets no new ones, and may be off without being reported as unresponsive",
+        "is in maintenance: it may be switched off, and its instances do not fail over; 'pryvd node restore' undoes this.",
         "pryvd node maintenance n2 --cause 'new memory'");
 }

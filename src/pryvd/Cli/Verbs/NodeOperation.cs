@@ -11,9 +11,9 @@ internal static class NodeOperation
 {
     public static Argument<string> Name() => new("NODE") { Description = "Name or id of the node" };
 
-    public static Option<string> Cause() => new("--cause") { Description = "Why, for the history", HelpName = "TEXT" };
+    public static Option<string> Cause() => new("--cause") { Description = "Reason, recorded in the history", HelpName = "TEXT" };
 
-    public static Option<bool> MayLeave() => new("--may-leave") { Description = "Also out of the datacenter, group or tag in which 'stays_in' of the component keeps the data" };
+    public static Option<bool> MayLeave() => new("--may-leave") { Description = "Allow the data to leave the datacenter, group or tag that the component's 'stays_in' restricts it to" };
 
     public static Option<bool> AcceptLoss() =>
         new("--accept-loss") { Description = "Proceed although the node has the only or newest copy of an instance's data" };

@@ -6,6 +6,6 @@ internal static class NodeRestore
 {
     public static Verb Create(Kit kit) => NodeOperation.Create(
         kit, "restore", "End a node's cordon, drain or maintenance",
-        "is restored: it gets new instances again; nothing that moved away comes back by itself.",
+        "is restored: it gets new instances again; instances that moved away do not return automatically.",
         "pryvd node restore n2");
 }

@@ -12,15 +12,15 @@ internal static class NodeRoll
     {
         var tags = Flags.Tags();
         tags.Description = "Only nodes with this tag, KEY=VALUE; datacenter, group and node count as tags; may be repeated [default: all nodes]";
-        var run = new Option<string>("--run") { Description = "Run this line of shell on each node, as root", HelpName = "COMMAND" };
-        var reboot = new Option<bool>("--reboot") { Description = "Empty each node first, and reboot it after the command" };
+        var run = new Option<string>("--run") { Description = "Run this shell command on each node, as root", HelpName = "COMMAND" };
+        var reboot = new Option<bool>("--reboot") { Description = "Drain each node first, and reboot it after the command" };
         var approve = new Option<bool>("--approve") { Description = "Wait for 'pryvd job approve' before each node" };
-        var ignore = new Option<string[]>("--ignore") { Description = "Go on although this component is not healthy; may be repeated", HelpName = "COMPONENT" };
+        var ignore = new Option<string[]>("--ignore") { Description = "Continue even if this component is not healthy; may be repeated", HelpName = "COMPONENT" };
         var cause = NodeOperation.Cause();
         var detach = JobStart.Detach();
         var yes = Flags.Yes();
         return new Verb(
-            "roll", "Update machines one after the other: run a command, reboot, and go on when all is well. It halts at the first failure",
+            "roll", "Update machines one at a time: run a command, reboot, and continue when everything is healthy. Halts at the first failure",
             "pryvd node roll --run 'apt-get update && apt-get -y upgrade' --reboot", "pryvd node roll --tag datacenter=paris --run /usr/local/sbin/patch --approve", "pryvd node roll --tag node=n2 --reboot")
         {
             tags, run, reboot, approve, ignore, cause, detach, yes,
@@ -34,7 +34,7 @@ internal static class NodeRoll
 
             if (request is { Run: "", Reboot: false })
             {
-                throw CliException.Usage("Say what to do on each node.", "add --run COMMAND, --reboot, or both");
+                throw CliException.Usage("Specify what to do on each node.", "add --run COMMAND, --reboot, or both");
             }
 
             await ComponentChange.Announce(call, call.Value(yes), What(request));
@@ -46,7 +46,12 @@ internal static class NodeRoll
     private static string What(RollNodesRequest request)
     {
         var nodes = request.Tags.Count == 0 ? "All nodes" : $"The nodes with {Lines.Tags(request.Tags)}";
-        var what = request.Run.Length == 0 ? "are rebooted" : request.Reboot ? $"run '{Visible.Of(request.Run)}' and are rebooted" : $"run '{Visible.Of(request.Run)}'";
+        var what = "are rebooted";
+        if (request.Run.Length > 0)
+        {
+            what = request.Reboot ? $"run '{Visible.Of(request.Run)}' and are rebooted" : $"run '{Visible.Of(request.Run)}'";
+        }
+
         return $"{nodes} {what}, one after the other.";
     }
 }

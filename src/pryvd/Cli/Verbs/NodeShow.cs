@@ -74,7 +74,7 @@ internal static class NodeShow
 
         foreach (var deleted in running.Deleted.Where(deleted => deleted.Nodes.Contains(node)))
         {
-            table.Row(deleted.Name, "deleted", $"its data stays here{(deleted.EndsMs == 0 ? "" : $" until {call.Output.Time(deleted.EndsMs)}")}; 'pryvd component delete {deleted.Name} --purge' makes room");
+            table.Row(deleted.Name, "deleted", $"its data stays here{(deleted.EndsMs == 0 ? "" : $" until {call.Output.Time(deleted.EndsMs)}")}; 'pryvd component delete {deleted.Name} --purge' frees the space");
         }
 
         if (table.Count > 0)

@@ -34,13 +34,13 @@ internal static class NodeTag
         });
     }
 
-    /// <summary>A node that is no worker any more keeps what it has; empty where it has nothing.</summary>
+    /// <summary>Lists the instances that stay on a node that is no longer a worker. Empty if there are none.</summary>
     private static async Task<string> Staying(Call call, string node)
     {
         try
         {
             var there = await InstancesOn.Node(call, node);
-            return there.Count == 0 ? "" : $" It gets no new instances. These stay: {Visible.Of(Lines.Names([.. there.Select(instance => instance.Id)]))}; 'pryvd component move' and 'pryvd node drain' take them elsewhere.";
+            return there.Count == 0 ? "" : $" It gets no new instances. These stay: {Visible.Of(Lines.Names([.. there.Select(instance => instance.Id)]))}; 'pryvd component move' and 'pryvd node drain' move them to other nodes.";
         }
         catch (RpcException)
         {

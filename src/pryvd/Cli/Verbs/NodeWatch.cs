@@ -10,7 +10,7 @@ internal static class NodeWatch
 {
     public static Verb Create(Kit kit)
     {
-        var since = Since.Option("Only changes of this time, or after this position [default: the nodes now, then changes]");
+        var since = Since.Option("Only changes since this time, or after this position [default: the current nodes, then changes]");
         return new Verb("watch", "Print the nodes, then each change, until Ctrl-C (exit 130)", "pryvd node watch", "pryvd node watch -o json") { since }
         .Does(kit, async call => await new Watch(call).Follow(
             (position, options) => call.Daemon.Nodes.WatchNodes(new WatchNodesRequest { Since = position }, options),

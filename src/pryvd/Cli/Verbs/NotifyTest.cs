@@ -8,19 +8,19 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class NotifyTest
 {
-    /// <summary>Mail servers let strangers wait.</summary>
+    /// <summary>Long, because mail servers delay unknown senders on purpose.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(25);
 
     public static Verb Create(Kit kit)
     {
         var name = new Argument<string>("NAME") { Description = "Name of the receiver, as in pryvd.notify.NAME" };
-        return new Verb("test", "Send a test message, and show what the other side answered", "pryvd notify test ops") { name }.Does(kit, async call =>
+        return new Verb("test", "Send a test message and show the receiver's response", "pryvd notify test ops") { name }.Does(kit, async call =>
         {
             var receiver = call.Value(name);
             var reply = await call.Once(options => call.Daemon.Receivers.TestReceiverAsync(new TestReceiverRequest { Name = receiver }, options), Patience);
             if (!reply.Delivered)
             {
-                throw new CliException(ExitCode.Failed, $"The message to {receiver} was not delivered: {Visible.Of(reply.Answer)}", $"{reply.Node} leads and sent it; the next leader would send from its own machine");
+                throw new CliException(ExitCode.Failed, $"The message to {receiver} was not delivered: {Visible.Of(reply.Answer)}", $"it was sent from the leader, {reply.Node}; another leader would send from its own machine");
             }
 
             var json = new JsonObject { ["delivered"] = reply.Delivered, ["answer"] = reply.Answer, ["node"] = reply.Node };

@@ -14,7 +14,7 @@ internal static class RaftDigest
         {
             if (result.Tokens.Count == 1 && !(long.TryParse(result.Tokens[0].Value, out var index) && index >= 0))
             {
-                result.AddError("--at-least must be an index, a number from 0 on.");
+                result.AddError("--at-least must be a log index of 0 or more.");
             }
         });
         var stale = Flags.Stale();

@@ -13,11 +13,11 @@ internal static class RaftRecover
     {
         var key = new Option<string>("--recovery-key")
         {
-            Description = "File with the recovery key that init wrote, where this node does not hold the cluster's keys; - for standard input", HelpName = "FILE",
+            Description = "File with the recovery key that init wrote, needed if this node does not have the cluster's keys; - for standard input", HelpName = "FILE",
         };
         var yes = Flags.Yes();
         return new Verb(
-            "recover", "After a majority was lost for good: begin a new epoch with this node alone. Each survivor first says its last entry: do it on the one with the highest term, among those with the highest index, and on one only",
+            "recover", "Recover from the permanent loss of a majority: start a new epoch with this node alone. Each survivor shows its last entry before it asks; confirm on one node only, the one with the highest term and, among those, the highest index",
             "pryvd raft recover", "pryvd raft recover --yes -o json") { key, yes }
         .Does(kit, async call =>
         {
@@ -25,12 +25,12 @@ internal static class RaftRecover
             var before = await call.Once(options => call.Daemon.Raft.RecoverAsync(new RecoverRequest { RecoveryKey = secret }, options));
             await Question.Confirm(call, call.Value(yes), What(before));
             var after = await call.Once(options => call.Daemon.Raft.RecoverAsync(new RecoverRequest { Confirm = true, RecoveryKey = secret }, options));
-            call.Output.Print(Shape(after), $"This node goes on alone in epoch {after.Epoch}, from index {after.LastIndex}.", Visible.Of(after.Message));
+            call.Output.Print(Shape(after), $"This node continues alone in epoch {after.Epoch}, from index {after.LastIndex}.", Visible.Of(after.Message));
         });
     }
 
     private static string What(RecoverReply reply) =>
-        $"{reply.Message} This node has entries up to {reply.LastIndex} (term {reply.LastTerm}), of which it knows {reply.CommitIndex} to be committed; what others had beyond is lost. "
+        $"{reply.Message} This node has entries up to {reply.LastIndex} (term {reply.LastTerm}) and knows that those up to {reply.CommitIndex} are committed; later entries on other nodes are lost. "
         + $"Members that must join again: {(reply.LostMembers.Count == 0 ? "none" : string.Join(", ", reply.LostMembers))}.";
 
     private static JsonObject Shape(RecoverReply reply) => new()

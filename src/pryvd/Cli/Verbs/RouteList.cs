@@ -14,7 +14,7 @@ internal static class RouteList
             var table = new TextTable("HOST", "INSTANCE", "ADDRESS", "NODE");
             foreach (var route in reply.Routes)
             {
-                // A host name with paths alone leads nowhere without one.
+                // If a host name has only path routes, the bare host name has no targets and gets no row.
                 IEnumerable<RoutePath> whole = route.Targets.Count > 0 || route.Paths.Count == 0 ? [new RoutePath { Targets = { route.Targets } }] : [];
                 foreach (var path in whole.Concat(route.Paths))
                 {
@@ -26,6 +26,6 @@ internal static class RouteList
                 }
             }
 
-            call.Output.Print(ComponentShapes.Routes(reply), table, "there are no routes; components say them under 'routes'.");
+            call.Output.Print(ComponentShapes.Routes(reply), table, "there are no routes; components declare them under 'routes'.");
         });
 }

@@ -14,7 +14,7 @@ internal static class RunVerb
         var config = new Option<string>("--config") { Description = $"Settings file (PRYVD_CONFIG) [default: {DaemonOptions.DefaultConfigFile}]", HelpName = "FILE" };
         var flags = SettingKey.All.Where(key => key.Key != SocketKey).ToDictionary(key => key.Key, Flag);
         var verb = new Verb(
-            "run", "Run the daemon until SIGTERM; every setting is a flag, PRYVD_* or a line of the file, in this order",
+            "run", "Run the daemon until SIGTERM; each setting comes from a flag, PRYVD_* or the settings file, in this order",
             "pryvd run", "pryvd run --data-dir ./data --socket ./pryvd.sock --listen 127.0.0.1:7411 --name n1") { config };
         foreach (var flag in flags.Values)
         {

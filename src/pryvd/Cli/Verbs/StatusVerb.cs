@@ -11,7 +11,7 @@ internal static class StatusVerb
         // The status is always this node's own view. Scripts may pass --stale to every read, so it is accepted here too.
         var stale = Flags.Stale();
         return new Verb(
-            "status", "How the cluster is, as this node sees it", "pryvd status", "pryvd status -o json", "watch -n 1 pryvd status") { stale }
+            "status", "Show the cluster's status, as this node sees it", "pryvd status", "pryvd status -o json", "watch -n 1 pryvd status") { stale }
         .Does(kit, async call =>
         {
             var status = await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options));

@@ -12,7 +12,7 @@ internal static class TakeOverEndVerb
 {
     public static Verb Create(Kit kit)
     {
-        var verb = new Verb(LeftTakeOver.Verb, "Bring an interrupted take-over of a compose project to its end; the daemon starts it", $"pryvd {LeftTakeOver.Verb}") { Hidden = true };
+        var verb = new Verb(LeftTakeOver.Verb, "Finish or roll back an interrupted take-over of a compose project; started by the daemon", $"pryvd {LeftTakeOver.Verb}") { Hidden = true };
         return verb.Does(kit, async call =>
         {
             using var own = await ProjectTakeOver.OpenAsync(call);

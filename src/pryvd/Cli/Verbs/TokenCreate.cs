@@ -11,18 +11,18 @@ internal static class TokenCreate
 
     public static Verb Create(Kit kit)
     {
-        var ttl = Flags.Duration("--ttl", "How long it is good for, for example 30m, 24h or 7d [default: 24h]");
-        var role = Flags.OneOf("--role", "What the node becomes [default: auto]", "auto", "voter", "observer", "witness");
+        var ttl = Flags.Duration("--ttl", "How long the token is valid, for example 30m, 24h or 7d [default: 24h]");
+        var role = Flags.OneOf("--role", "Role of the joining node [default: auto]", "auto", "voter", "observer", "witness");
         ttl.Validators.Add(result => AtLeastASecond(result));
         return new Verb(
-            "create", "Make a token that admits one node", "pryvd token create", "pryvd token create --ttl 1h --role witness -o json") { ttl, role }
+            "create", "Create a token that lets one node join", "pryvd token create", "pryvd token create --ttl 1h --role witness -o json") { ttl, role }
         .Does(kit, async call =>
         {
             var seconds = (long)(call.Value(ttl) ?? _day).TotalSeconds;
             var reply = await call.Write((id, options) => call.Daemon.Tokens.CreateTokenAsync(
                 new CreateTokenRequest { RequestId = id, TtlSeconds = seconds, Role = call.Value(role) ?? "auto" }, options));
             call.Output.Print(
-                Shape(reply), reply.Token, "", $"id {reply.Id}, role {reply.Role}, good for one node until {call.Output.Time(reply.ExpiresMs)}.", "On the new node, with the token in a file:", "", reply.JoinLine);
+                Shape(reply), reply.Token, "", $"id {reply.Id}, role {reply.Role}, valid for one node until {call.Output.Time(reply.ExpiresMs)}.", "On the new node, with the token in a file:", "", reply.JoinLine);
         });
     }
 

@@ -10,7 +10,7 @@ internal static class TokenList
     public static Verb Create(Kit kit)
     {
         var stale = Flags.Stale();
-        return new Verb("list", "List tokens and who used them; the tokens themselves are nowhere kept", "pryvd token list") { stale }
+        return new Verb("list", "List tokens and who used them; the secret values are never stored", "pryvd token list") { stale }
         .Does(kit, async call =>
         {
             var request = new ListTokensRequest { Mode = call.Mode(stale) };

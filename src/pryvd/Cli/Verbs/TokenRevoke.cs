@@ -10,7 +10,7 @@ internal static class TokenRevoke
     public static Verb Create(Kit kit)
     {
         var id = new Argument<string>("ID") { Description = "The token's id, as 'token list' shows it" };
-        return new Verb("revoke", "Make a token useless", "pryvd token revoke 4k2m9x7q1z") { id }.Does(kit, async call =>
+        return new Verb("revoke", "Revoke a token so that it can no longer be used", "pryvd token revoke 4k2m9x7q1z") { id }.Does(kit, async call =>
         {
             var reply = await call.Write((request, options) => call.Daemon.Tokens.RevokeTokenAsync(
                 new RevokeTokenRequest { RequestId = request, Id = call.Value(id) }, options));

@@ -12,11 +12,11 @@ internal static class TopVerb
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>Nodes measure every ten seconds.</summary>
+    /// <summary>Metrics are read less often than the rest, because nodes sample them only every ten seconds.</summary>
     private const int RoundsForFigures = 5;
 
     public static Verb Create(Kit kit) => new Verb(
-        "top", "The whole cluster on one screen, live until Ctrl-C; in a pipe, once", "pryvd top", "pryvd top | head -n 20")
+        "top", "Show the whole cluster on one screen, refreshed until Ctrl-C; printed once if piped", "pryvd top", "pryvd top | head -n 20")
         .Does(kit, async call =>
         {
             var picture = await Read(call, await PresentFigures.Read(call));
@@ -53,12 +53,12 @@ internal static class TopVerb
             }
             catch (RpcException failure) when (!call.Stop.IsCancellationRequested)
             {
-                trouble = $"The daemon does not answer, so this is old: {Visible.Of(failure.Status.Detail)}\n";
+                trouble = $"The daemon is not responding, so this view is out of date: {Visible.Of(failure.Status.Detail)}\n";
             }
         }
     }
 
-    /// <summary>From this node's own copy, so that it answers without a leader.</summary>
+    /// <summary>Reads this node's local state, so that it works without a leader.</summary>
     private static async Task<Picture> Read(Call call, PresentFigures figures)
     {
         var stale = new ReadMode { Stale = true };

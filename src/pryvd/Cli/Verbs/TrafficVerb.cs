@@ -12,12 +12,12 @@ internal static class TrafficVerb
 {
     public static Verb Create(Kit kit)
     {
-        var since = new Option<string>("--since") { Description = "The requests of each host name in this time instead, up to a day", HelpName = "TIME" };
+        var since = new Option<string>("--since") { Description = "Show the requests per host name over this period instead, up to a day", HelpName = "TIME" };
         since.Validators.Add(result =>
         {
             if (result.Tokens is [{ Value: var text }] && !(DurationText.TryParse(text, out var time) && time > TimeSpan.Zero && time <= TrafficSpan.Longest))
             {
-                result.AddError($"'{text}' is no time up to a day; write one such as 15m, 1h or 24h.");
+                result.AddError($"'{text}' is not a duration of at most one day; use for example 15m, 1h or 24h.");
             }
         });
         return new Verb("traffic", "Show the last minute's requests, by host name and instance, as the proxies of the cluster logged them", "pryvd traffic", "pryvd traffic --since 1h", "pryvd traffic -o json") { since }.Does(kit, async call =>
@@ -38,7 +38,7 @@ internal static class TrafficVerb
             }
 
             var json = new JsonObject { ["traffic"] = JsonText.Array(reply.Traffic, Shape), ["missing"] = JsonText.Array(reply.Missing, name => JsonValue.Create(name)) };
-            call.Output.Print(json, table, "no proxy has logged a request; its component file names the log under 'traffic'.");
+            call.Output.Print(json, table, "no proxy has logged a request; a proxy's component file declares its access log under 'traffic'.");
             if (reply.Missing.Count > 0)
             {
                 Report.Note(call.Terminal, $"The proxies of {Lines.Names(reply.Missing)} are missing here: these nodes did not answer.");

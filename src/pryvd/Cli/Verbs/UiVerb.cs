@@ -11,21 +11,21 @@ internal static class UiVerb
 {
     public static Verb Create(Kit kit)
     {
-        var port = new Option<int>("--port") { Description = "Port on this machine [default: any that is free]", HelpName = "PORT" };
+        var port = new Option<int>("--port") { Description = "Port on this machine [default: any free port]", HelpName = "PORT" };
         port.Validators.Add(result =>
         {
             if (result.Tokens is [{ Value: var text }] && !ushort.TryParse(text, out _))
             {
-                result.AddError($"'{text}' is no port; it is a number up to 65535.");
+                result.AddError($"'{text}' is not a valid port; use a number up to 65535.");
             }
         });
         var noBrowser = new Option<bool>("--no-browser") { Description = "Only print the address" };
-        return new Verb("ui", "Open the dashboard in the browser, also that of a cluster elsewhere by its context, until Ctrl-C", "pryvd ui", "pryvd --context prod ui") { port, noBrowser }.Does(kit, async call =>
+        return new Verb("ui", "Serve the dashboard until Ctrl-C and open it in the browser; works for remote contexts too", "pryvd ui", "pryvd --context prod ui") { port, noBrowser }.Does(kit, async call =>
         {
             await using var page = await OpenAsync(call.Daemon, call.Value(port));
             var hasBrowser = !call.Value(noBrowser) && call.Terminal.OutIsTerminal && TryBrowse(page.FirstAddress);
             call.Terminal.Out.WriteLine($"{(hasBrowser ? "Your browser opens the" : "The")} dashboard{(call.Daemon.Host is { } host ? $" of {host}" : "")}: {page.Address}");
-            Report.Note(call.Terminal, "who has this address may do what you may; Ctrl-C ends it.");
+            Report.Note(call.Terminal, "anyone with this address has your permissions; Ctrl-C closes it.");
             await WaitAsync(call);
         });
     }
@@ -38,11 +38,11 @@ internal static class UiVerb
         }
         catch (Exception refused) when (refused is IOException or SocketException)
         {
-            throw CliException.Failed($"Port {port} cannot be had: {refused.Message}", "leave out --port to take any that is free");
+            throw CliException.Failed($"Cannot listen on port {port}: {refused.Message}", "omit --port to use any free port");
         }
     }
 
-    /// <summary>Until somebody ends it, or the way over ssh is cut.</summary>
+    /// <summary>Waits until the user stops the command or the ssh connection is lost.</summary>
     private static async Task WaitAsync(Call call)
     {
         var daemon = call.Daemon;
@@ -50,17 +50,27 @@ internal static class UiVerb
         {
             if (daemon.IsCut)
             {
-                throw CliException.Failed("The connection over ssh has ended.", "run the command again");
+                throw CliException.Failed("The ssh connection was closed.", "run the command again");
             }
 
             await Task.Delay(TimeSpan.FromSeconds(1), call.Stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    /// <summary>The person's own browser, where there is a desktop.</summary>
+    private static string BrowserCommand()
+    {
+        if (OperatingSystem.IsMacOS())
+        {
+            return "open";
+        }
+
+        return OperatingSystem.IsWindows() ? "explorer" : "xdg-open";
+    }
+
+    /// <summary>Opens the address in the user's default browser. Returns false if there is no program to do so.</summary>
     private static bool TryBrowse(string address)
     {
-        var program = OperatingSystem.IsMacOS() ? "open" : OperatingSystem.IsWindows() ? "explorer" : "xdg-open";
+        var program = BrowserCommand();
         try
         {
             using var browser = Process.Start(new ProcessStartInfo(program, [address]) { RedirectStandardOutput = true, RedirectStandardError = true });

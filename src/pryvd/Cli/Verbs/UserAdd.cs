@@ -11,13 +11,13 @@ internal static class UserAdd
 {
     public static Verb Create(Kit kit)
     {
-        var names = new Argument<string[]?>("USER") { Description = "Names of new users: letters and digits of any language and ._-+@', as e-mail addresses have them", Arity = ArgumentArity.ZeroOrMore };
+        var names = new Argument<string[]?>("USER") { Description = "Names of the new users: letters and digits of any language and ._-+@', as in e-mail addresses", Arity = ArgumentArity.ZeroOrMore };
         var component = UserArguments.Component();
-        var to = new Option<string>("--to") { Description = "The instance that has their data, or shall have it [default: the healthy one with the fewest users]", HelpName = "INSTANCE" };
-        var place = new Option<string>("--in") { Description = "Where the data begins and stays: a datacenter, or what 'stays_in' of the component names", HelpName = "PLACE" };
+        var to = new Option<string>("--to") { Description = "Instance that has or will have their data [default: the healthy one with the fewest users]", HelpName = "INSTANCE" };
+        var place = new Option<string>("--in") { Description = "Where the data is placed and must stay: a datacenter, or a value of the key in the component's 'stays_in'", HelpName = "PLACE" };
         var tags = Flags.Tags();
         tags.Description = "Only to instances on nodes with this tag, KEY=VALUE; datacenter, group and node count as tags; may be repeated";
-        var file = new Option<string>("--file") { Description = "Add all users of a file, one a line, each with its instance after the name if it has data already; - for standard input. Known users stay where they are", HelpName = "FILE" };
+        var file = new Option<string>("--file") { Description = "Add the users in a file, one per line, followed by the instance if the user already has data; - for standard input. Existing users are not moved", HelpName = "FILE" };
         return new Verb(
             "add", "Give new users a home: an instance that keeps their data", "pryvd user add ana@example.com", "pryvd user add ana --component core --to core/2",
             "pryvd user add ana --in geneva", "pryvd user add ana --tag datacenter=paris", "pryvd user add --file users.txt") { names, component, to, place, tags, file }
@@ -32,7 +32,7 @@ internal static class UserAdd
             var given = call.Optional(names) ?? [];
             if (given.Length == 0 == call.Value(file) is null || (call.Value(file) is not null && call.Value(to) is not null))
             {
-                throw CliException.Usage("Give the names of users, or a file of them with --file. In a file, the instance stands after the name.");
+                throw CliException.Usage("Give either user names or --file. With --file, put the instance after each name instead of using --to.");
             }
 
             if (call.Value(file) is { } path)

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace Pryvd.Cli.Verbs;
 
-/// <summary>Arguments that several verbs of users have.</summary>
+/// <summary>Arguments shared by the 'user' commands.</summary>
 internal static class UserArguments
 {
     public static Argument<string> Name() => new("USER") { Description = "Name of the user, such as ana or ana@example.com" };

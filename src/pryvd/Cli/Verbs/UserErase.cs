@@ -14,12 +14,12 @@ internal static class UserErase
     {
         var (name, component, cause, yes) = (UserArguments.Name(), UserArguments.Component(), NodeOperation.Cause(), Flags.Yes());
         return new Verb(
-            "erase", "Delete all data of a user, in instances and in backups, and report what was deleted, what is left in copies of whole instances, and until when. It can be given again",
+            "erase", "Delete all data of a user, in instances and in backups, and report what was deleted, what remains in copies of whole instances, and until when. Safe to run again",
             "pryvd user erase ana", "pryvd user erase ana --yes -o json") { name, component, cause, yes }
         .Does(kit, async call =>
         {
             var request = new EraseUserRequest { Name = call.Value(name), Component = call.Value(component) ?? "", Cause = call.Value(cause) ?? "" };
-            await Question.Confirm(call, call.Value(yes), $"All data of {request.Name} will be deleted for good, and so will the backups of {request.Name}.");
+            await Question.Confirm(call, call.Value(yes), $"All data of {request.Name} will be deleted permanently, and so will the backups of {request.Name}.");
             var reply = await call.Write(request, options => call.Daemon.Users.EraseUserAsync(request, options));
             var job = await new JobFollow(call, reply.Versions[0], isQuiet: true).Run();
             Print(call, request.Name, job);
@@ -44,7 +44,7 @@ internal static class UserErase
 
         var table = new TextTable("TIME", $"DELETED OF {user}");
         deleted.ForEach(item => table.Row(call.Output.Time(item.Ms), item.What));
-        call.Output.Print(new JsonObject(), table, "nothing was there to delete.");
+        call.Output.Print(new JsonObject(), table, "there was nothing to delete.");
         if (remains.Count > 0)
         {
             var left = new TextTable("REMAINS UNTIL", "WHAT");

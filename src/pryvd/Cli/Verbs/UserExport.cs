@@ -17,21 +17,21 @@ internal static class UserExport
     public static Verb Create(Kit kit)
     {
         var (name, component) = (UserArguments.Name(), UserArguments.Component());
-        var to = new Option<string>("--to") { Description = "The new file that gets the data", HelpName = "FILE", Required = true };
-        return new Verb("export", "Write all data of a user to a file, as the component's hook 'export' gives it. Only root may", "pryvd user export ana --to ana.data") { name, component, to }
+        var to = new Option<string>("--to") { Description = "File to create", HelpName = "FILE", Required = true };
+        return new Verb("export", "Write all data of a user to a file, using the component's 'export' hook. Requires root", "pryvd user export ana --to ana.data") { name, component, to }
         .Does(kit, async call =>
         {
             var file = Path.GetFullPath(call.Value(to)!);
             if (Path.Exists(file))
             {
-                throw new CliException(ExitCode.Conflict, $"{file} exists already; nothing was written.", "name a new file");
+                throw new CliException(ExitCode.Conflict, $"{file} already exists; nothing was written.", "name a new file");
             }
 
             var found = await call.Read(options => call.Daemon.Users.GetUserAsync(new GetUserRequest { Name = call.Value(name), Component = call.Value(component) ?? "" }, options));
-            var home = found.Homes is [var only] ? only : throw CliException.Usage($"{call.Value(name)} lives in {Lines.Names([.. found.Homes.Select(item => item.User.Component)])}.", "say with --component whose data is wanted");
+            var home = found.Homes is [var only] ? only : throw CliException.Usage($"{call.Value(name)} lives in {Lines.Names([.. found.Homes.Select(item => item.User.Component)])}.", "use --component to choose which data to export");
             if (home.Node.Length == 0)
             {
-                throw CliException.Failed($"{home.User.Instance}, which has the data, is on no node.", $"'pryvd component explain {home.User.Instance}' says why");
+                throw CliException.Failed($"{home.User.Instance}, which has the data, is not assigned to a node.", $"'pryvd component explain {home.User.Instance}' says why");
             }
 
             var size = await TakeAsync(call, home, file);
@@ -39,7 +39,7 @@ internal static class UserExport
         });
     }
 
-    /// <summary>The file has its name only when it is whole, and nobody else can read it.</summary>
+    /// <summary>Downloads into a temporary file that only the owner can read, and renames the file when it is complete.</summary>
     private static async Task<long> TakeAsync(Call call, UserHome home, string file)
     {
         var part = $"{file}.part";
@@ -74,7 +74,7 @@ internal static class UserExport
             {
                 if (end.ExitCode != 0)
                 {
-                    throw CliException.Failed($"The hook {Model.Components.HookNames.Export} ended with exit code {end.ExitCode}: {end.LastWords}");
+                    throw CliException.Failed($"The hook {Model.Components.HookNames.Export} exited with code {end.ExitCode}: {end.LastWords}");
                 }
 
                 return;
@@ -83,6 +83,6 @@ internal static class UserExport
             await into.WriteAsync(from.Current.Data.Memory, cancel);
         }
 
-        throw CliException.Failed("The stream ended before all data had come; nothing was written.");
+        throw CliException.Failed("The stream closed before all data had arrived; nothing was written.");
     }
 }

@@ -15,15 +15,15 @@ internal static class UserList
     public static Verb Create(Kit kit)
     {
         var component = UserArguments.Component();
-        component.Description = "Of this component alone [default: all]";
-        var instance = new Option<string>("--instance") { Description = "Of this instance alone", HelpName = "INSTANCE" };
-        var prefix = new Option<string>("--prefix") { Description = "Whose names begin with this", HelpName = "TEXT" };
-        var limit = new Option<int>("--limit") { Description = "At most so many users; 0 for all", HelpName = "N", DefaultValueFactory = _ => DefaultLimit };
+        component.Description = "Only users of this component [default: all]";
+        var instance = new Option<string>("--instance") { Description = "Only users of this instance", HelpName = "INSTANCE" };
+        var prefix = new Option<string>("--prefix") { Description = "Only users whose names start with this text", HelpName = "TEXT" };
+        var limit = new Option<int>("--limit") { Description = "Maximum number of users; 0 for all", HelpName = "N", DefaultValueFactory = _ => DefaultLimit };
         limit.Validators.Add(result =>
         {
             if (result.Tokens is [{ Value: var text }] && (!int.TryParse(text, out var number) || number < 0))
             {
-                result.AddError($"'{text}' is no number of users; write one from 1 on, or 0 for all.");
+                result.AddError($"'{text}' is not a valid limit; use a positive number, or 0 for all.");
             }
         });
         var counts = new Option<bool>("--counts") { Description = "Only how many users each instance has" };
@@ -70,7 +70,7 @@ internal static class UserList
         call.Output.Print(new JsonObject { ["users"] = JsonText.Array(users, Shape), ["info"] = Shapes.Info(reply.Info), ["more"] = reply.NextPageToken.Length > 0 }, table, "there are no such users; 'pryvd user add' adds some.");
         if (reply.NextPageToken.Length > 0 && !call.Output.IsJson)
         {
-            Report.Note(call.Terminal, $"there are more than these {users.Count}; choose with --prefix or --instance, or list all with --limit 0.");
+            Report.Note(call.Terminal, $"only the first {users.Count} users are shown; filter with --prefix or --instance, or list all with --limit 0.");
         }
     }
 

@@ -8,19 +8,19 @@ namespace Pryvd.Cli.Verbs;
 
 internal static class UserMove
 {
-    /// <summary>The step of the job in which the user is at home, and only the former copy is left.</summary>
+    /// <summary>The job step at which the user has the new home and only the old copy remains to be deleted.</summary>
     private const string AtHome = "keep";
 
     public static Verb Create(Kit kit)
     {
         var (name, component, cause) = (UserArguments.Name(), UserArguments.Component(), NodeOperation.Cause());
         var to = new Option<string>("--to") { Description = "The instance that gets the data [default: the healthy one with the fewest users]", HelpName = "INSTANCE" };
-        var keep = Flags.Duration("--keep", "How long the former instance keeps its copy [default: 10m]", isOptional: true);
-        var frozen = Flags.Duration("--max-frozen", "How long the user may be unable to write; if it takes longer, nothing moves [default: 1m]");
+        var keep = Flags.Duration("--keep", "How long the previous instance keeps its copy [default: 10m]", isOptional: true);
+        var frozen = Flags.Duration("--max-frozen", "Maximum time for which the user cannot write; if it is exceeded, the move is rolled back [default: 1m]");
         var mayLeave = NodeOperation.MayLeave();
         var detach = new Option<bool>("--detach") { Description = "Do not wait until the user has moved" };
         return new Verb(
-            "move", "Move a user's data to another instance while the user works. Until the user has the new home, a failure or 'job cancel' changes nothing",
+            "move", "Move a user's data to another instance while the user keeps working. Until the user has the new home, a failure or 'job cancel' changes nothing",
             "pryvd user move ana --to core/2", "pryvd user move ana --keep 1h --detach") { name, component, to, keep, frozen, mayLeave, cause, detach }
         .Does(kit, async call =>
         {
@@ -50,7 +50,7 @@ internal static class UserMove
 
         var json = Shapes.Write(reply);
         json["job"] = null;
-        call.Output.Print(json, $"{user} lives there already.");
+        call.Output.Print(json, $"{user} already lives there.");
         return ExitCode.Done;
     }
 }

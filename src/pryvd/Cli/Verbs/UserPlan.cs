@@ -9,7 +9,7 @@ namespace Pryvd.Cli.Verbs;
 internal static class UserPlan
 {
     public static Verb Create(Kit kit) =>
-        new Verb("plan", "Show from which instances users would move by themselves, because their node is short of resources, and why", "pryvd user plan").Does(kit, async call =>
+        new Verb("plan", "Show from which instances users would be moved automatically because their node is short of resources, and why", "pryvd user plan").Does(kit, async call =>
         {
             var reply = await call.Read(options => call.Daemon.Users.PlanUserMovesAsync(new PlanUserMovesRequest(), options));
             var table = new TextTable("FROM", "TO", "WHY");
@@ -23,8 +23,8 @@ internal static class UserPlan
             if (!call.Output.IsJson)
             {
                 Report.Note(call.Terminal, reply.MovesPerHour == 0
-                    ? "nobody moves by itself: 'pryvd var set pryvd.users.moves_per_hour=10' allows ten moves an hour."
-                    : $"up to {reply.MovesPerHour} users an hour move by themselves (pryvd.users.moves_per_hour).");
+                    ? "automatic moves are off: 'pryvd var set pryvd.users.moves_per_hour=10' allows ten moves an hour."
+                    : $"up to {reply.MovesPerHour} users an hour are moved automatically (pryvd.users.moves_per_hour).");
             }
         });
 }

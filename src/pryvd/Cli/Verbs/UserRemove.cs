@@ -11,12 +11,12 @@ internal static class UserRemove
     {
         var names = new Argument<string[]>("USER") { Description = "Names of users", Arity = ArgumentArity.OneOrMore };
         var component = UserArguments.Component();
-        return new Verb("remove", "Forget where users live; their data stays in the instance until the component deletes it", "pryvd user remove ana") { names, component }
+        return new Verb("remove", "Remove users from the cluster's directory; their data stays in the instance until the component deletes it", "pryvd user remove ana") { names, component }
         .Does(kit, async call =>
         {
             var request = new RemoveUsersRequest { Component = call.Value(component) ?? "", Names = { call.Value(names) } };
             var reply = await call.Write(request, options => call.Daemon.Users.RemoveUsersAsync(request, options));
-            call.Output.Print(Shapes.Write(reply), $"{Visible.Of(Lines.Names(request.Names))} {(request.Names.Count == 1 ? "is" : "are")} removed; the data was not touched. An instance that does not run now deletes it at its next start.");
+            call.Output.Print(Shapes.Write(reply), $"{Visible.Of(Lines.Names(request.Names))} {(request.Names.Count == 1 ? "is" : "are")} removed; the data was not touched. An instance that is not running now deletes the data at its next start.");
         });
     }
 }

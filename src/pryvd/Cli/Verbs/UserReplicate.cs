@@ -11,10 +11,10 @@ internal static class UserReplicate
     {
         var name = UserArguments.Name();
         var to = new Option<string>("--to") { Description = "The instance that keeps the copy", HelpName = "INSTANCE", Required = true };
-        var part = new Option<string>("--part") { Description = "What of the data, as the component names it [default: all]", HelpName = "PART" };
+        var part = new Option<string>("--part") { Description = "Which part of the data, as the component names it [default: all]", HelpName = "PART" };
         var end = new Option<bool>("--end") { Description = "Delete the copy" };
         return new Verb(
-            "replicate", "Keep a copy of a user's data in another instance, to read from; it follows within seconds",
+            "replicate", "Keep a read-only copy of a user's data in another instance; it is updated within seconds",
             "pryvd user replicate ana --to core/3", "pryvd user replicate ana --to core/3 --part events", "pryvd user replicate ana --to core/3 --end") { name, to, part, end }
         .Does(kit, async call =>
         {

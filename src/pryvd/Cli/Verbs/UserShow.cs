@@ -10,7 +10,7 @@ internal static class UserShow
     public static Verb Create(Kit kit)
     {
         var (name, component) = (UserArguments.Name(), UserArguments.Component());
-        component.Description = "Of this component alone [default: all]";
+        component.Description = "Only this component [default: all]";
         return new Verb("show", "Show which instance has a user's data, as this node knows it; no leader is needed", "pryvd user show ana@example.com") { name, component }.Does(kit, async call =>
         {
             var reply = await call.Read(options => call.Daemon.Users.GetUserAsync(new GetUserRequest { Name = call.Value(name), Component = call.Value(component) ?? "" }, options));

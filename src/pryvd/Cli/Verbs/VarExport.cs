@@ -9,11 +9,11 @@ internal static class VarExport
 {
     public static Verb Create(Kit kit)
     {
-        var scope = Flags.Scope("--scope", "Of this scope alone [default: all]");
+        var scope = Flags.Scope("--scope", "Only this scope [default: all]");
         var reveal = Flags.Reveal();
         var stale = Flags.Stale();
         return new Verb(
-            "export", "Print variables as YAML that 'var import' and other tools read; secrets are left out but for their names, unless they are revealed",
+            "export", "Print variables as YAML for 'var import' and other tools; the values of secrets are omitted unless --reveal is given",
             "pryvd var export > vars.yaml", "pryvd var export --reveal > secret-vars.yaml") { scope, reveal, stale }
         .Does(kit, async call =>
         {

@@ -18,16 +18,16 @@ internal static class VarGenerate
 
     public static Verb Create(Kit kit)
     {
-        var keys = new Argument<string[]>("KEY") { Description = "A variable. One that is set already keeps its value", Arity = ArgumentArity.OneOrMore };
+        var keys = new Argument<string[]>("KEY") { Description = "Variable to generate. An existing one keeps its value", Arity = ArgumentArity.OneOrMore };
         var scope = Flags.Scope();
         var name = new Option<string>("--certificate")
         {
-            Description = "A certificate for this host name with its key, as PEM, for programs that talk to each other by TLS: all get it, and trust it alone",
+            Description = "Generate a certificate and key (PEM) for this host name, for programs that talk to each other over TLS: all share it and trust only it",
             HelpName = "NAME",
             Validators = { result => CheckName(result) },
         };
         return new Verb(
-            "generate", "Set secrets that nobody has to think of: 32 random bytes as URL-safe base64, sealed as 'set --secret' does",
+            "generate", "Generate random secrets: 32 random bytes as URL-safe base64, sealed as with 'set --secret'",
             "pryvd var generate db.password session_key", "pryvd var generate db.pem --certificate db") { keys, scope, name }
         .Does(kit, async call => await Generate(
             call,
@@ -40,11 +40,11 @@ internal static class VarGenerate
     {
         if (result.Tokens is [{ Value: var name }] && !SpecRules.IsHostName(name))
         {
-            result.AddError($"'{name}' is no host name for --certificate; it has lower-case letters, digits, hyphens and dots.");
+            result.AddError($"'{name}' is not a valid host name for --certificate; use lower-case letters, digits, hyphens and dots.");
         }
     }
 
-    /// <param name="make">A new value, as JSON.</param>
+    /// <param name="make">Creates a new value, as JSON.</param>
     private static async Task Generate(Call call, string scope, IReadOnlyList<string> keys, Func<string> make)
     {
         var there = new HashSet<string>(StringComparer.Ordinal);
@@ -57,15 +57,17 @@ internal static class VarGenerate
         var missing = keys.Where(key => !there.Contains(key)).ToList();
         if (missing.Count > 0)
         {
-            // Whoever sets one of them meanwhile wins: nothing is overwritten.
+            // IfVersion = 0 ensures that a value set concurrently is never overwritten.
             await VarSet.Send(call, new SetVarsRequest { Scope = scope, Vars = { missing.Select(key => new VarAssignment { Key = key, Json = make(), Secret = true, IfVersion = 0 }) } });
         }
 
         var json = new JsonObject { ["vars"] = JsonText.Array(keys, key => new JsonObject { ["key"] = key, ["scope"] = scope, ["generated"] = missing.Contains(key) }) };
-        call.Output.Print(json, [.. keys.Select(key => $"{Visible.Of(key)} {(missing.Contains(key) ? "has a new random value" : "is set already and keeps its value")} in {scope}.")]);
+        call.Output.Print(json, [.. keys.Select(key => $"{Visible.Of(key)} {(missing.Contains(key) ? "has a new random value" : "is already set and keeps its value")} in {scope}.")]);
     }
 
-    /// <summary>As JSON. It begins with a letter or digit, so that no program takes it for an option.</summary>
+    /// <summary>
+    /// Returns a random JSON string. It starts with a letter or digit, so that no program mistakes it for an option.
+    /// </summary>
     private static string Secret()
     {
         while (true)

@@ -14,7 +14,7 @@ internal static class VarGet
         var reveal = Flags.Reveal();
         var stale = Flags.Stale();
         return new Verb(
-            "get", "Print the value of one variable: a string bare, all else as JSON",
+            "get", "Print the value of one variable: strings without quotes, anything else as JSON",
             "pryvd var get smtp_host", "pryvd var get --scope node/n1 rack -o json", "pryvd var get api_key --reveal") { key, scope, reveal, stale }
         .Does(kit, async call =>
         {

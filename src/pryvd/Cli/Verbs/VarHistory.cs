@@ -27,7 +27,7 @@ internal static class VarHistory
             }
 
             var json = new JsonObject { ["versions"] = JsonText.Array(reply.Versions, Shape), ["info"] = Shapes.Info(reply.Info), ["left_out"] = reply.LeftOut };
-            call.Output.Print(json, table, "no version of it is kept.");
+            call.Output.Print(json, table, "this variable has no stored versions.");
             if (reply.LeftOut > 0)
             {
                 Report.Note(call.Terminal, $"{reply.LeftOut} older versions are kept, but did not fit into one answer.");

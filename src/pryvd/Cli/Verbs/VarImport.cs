@@ -14,7 +14,7 @@ internal static class VarImport
     {
         var file = new Argument<string>("FILE") { Description = "YAML: scope, then key, then value, as 'var export' prints it; - for standard input. A secret is tagged !secret" };
         var dryRun = new Option<bool>("--dry-run") { Description = "Only say what would be set" };
-        return new Verb("import", $"Set all variables of a file: up to {VarFile.MaxVarsInRequest} all or none, more of them in several steps", "pryvd var import vars.yaml --dry-run", "pryvd var import - < vars.yaml")
+        return new Verb("import", $"Set all variables of a file: atomically for up to {VarFile.MaxVarsInRequest}, otherwise in several steps", "pryvd var import vars.yaml --dry-run", "pryvd var import - < vars.yaml")
         { file, dryRun }.Does(kit, async call =>
         {
             var assignments = VarFile.Read(await Text(call, call.Value(file)));

@@ -11,8 +11,8 @@ internal static class VarList
 {
     public static Verb Create(Kit kit)
     {
-        var scope = Flags.Scope("--scope", "Of this scope alone [default: all]");
-        var prefix = new Option<string>("--prefix") { Description = "Whose keys begin with this", HelpName = "TEXT" };
+        var scope = Flags.Scope("--scope", "Only this scope [default: all]");
+        var prefix = new Option<string>("--prefix") { Description = "Only keys that start with this text", HelpName = "TEXT" };
         var reveal = Flags.Reveal();
         var stale = Flags.Stale();
         return new Verb("list", "List variables", "pryvd var list", "pryvd var list --scope group/eu --prefix smtp_") { scope, prefix, reveal, stale }

@@ -10,12 +10,12 @@ internal static class VarResolve
 {
     public static Verb Create(Kit kit)
     {
-        var node = new Option<string>("--node") { Description = "As this node sees them", HelpName = "N", Required = true };
-        var component = new Option<string>("--component") { Description = "And this component on it", HelpName = "C" };
+        var node = new Option<string>("--node") { Description = "Node to resolve the variables for", HelpName = "N", Required = true };
+        var component = new Option<string>("--component") { Description = "Component on that node to resolve them for", HelpName = "C" };
         var reveal = Flags.Reveal();
         var stale = Flags.Stale();
         return new Verb(
-            "resolve", "What a component on a node sees, and what each value hides (component > node > group > cluster)",
+            "resolve", "Show the values that a component on a node sees, and which values they override (component > node > group > cluster)",
             "pryvd var resolve --node n1", "pryvd var resolve --node n1 --component core -o json") { node, component, reveal, stale }
         .Does(kit, async call =>
         {
@@ -34,7 +34,7 @@ internal static class VarResolve
             }
 
             var json = new JsonObject { ["vars"] = JsonText.Array(reply.Vars, Shape), ["info"] = Shapes.Info(reply.Info) };
-            call.Output.Print(json, table, "nothing is set for it.");
+            call.Output.Print(json, table, "no variables apply.");
             call.Output.Age(reply.Info);
         });
     }

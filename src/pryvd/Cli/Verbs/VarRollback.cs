@@ -13,10 +13,10 @@ internal static class VarRollback
     {
         var key = new Argument<string>("KEY") { Description = "The variable" };
         var scope = Flags.Scope();
-        var to = Versions.Option("--to", "The version whose value comes back [default: the last one that differs]");
+        var to = Versions.Option("--to", "Version to restore [default: the last one with a different value]");
         var ifVersion = Flags.IfVersion();
         return new Verb(
-            "rollback", "Bring back a former value of a variable, as a new version, also after it was deleted",
+            "rollback", "Restore a previous value of a variable as a new version, even after it was deleted",
             "pryvd var rollback smtp_host", "pryvd var rollback --scope node/n1 rack --to 2") { key, scope, to, ifVersion }
         .Does(kit, async call =>
         {

@@ -13,15 +13,15 @@ internal static class VarSet
     {
         var pairs = new Argument<string[]>("KEY=VALUE")
         {
-            Description = "VALUE is JSON if it parses as JSON, else a string; @FILE and - (standard input) stand for their content, less one last newline",
+            Description = "VALUE is JSON if it parses as JSON, otherwise a string; @FILE and - (standard input) are replaced by their content, without one trailing newline",
             Arity = ArgumentArity.OneOrMore,
         };
         pairs.Validators.Add(Flags.CheckPairs);
         var scope = Flags.Scope();
         var text = new Option<bool>("--string") { Description = "Every VALUE is a string, even if it looks like JSON" };
         var json = new Option<bool>("--json") { Description = "Every VALUE must be JSON" };
-        var secret = new Option<bool>("--secret") { Description = "Seal the value; it is masked everywhere but with --reveal, also when it is set again" };
-        var plain = new Option<bool>("--plain") { Description = "Make readable what was a secret" };
+        var secret = new Option<bool>("--secret") { Description = "Seal the value; it is masked everywhere except with --reveal, and stays secret when it is set again" };
+        var plain = new Option<bool>("--plain") { Description = "Turn a secret into a plain, readable variable" };
         var ifVersion = Flags.IfVersion();
         var verb = new Verb(
             "set", "Set variables, all or none",
@@ -32,27 +32,32 @@ internal static class VarSet
         {
             if (result.GetValue(text) && result.GetValue(json))
             {
-                result.AddError("--string and --json cannot both hold; give one.");
+                result.AddError("--string and --json cannot be combined.");
             }
 
             if (result.GetValue(secret) && result.GetValue(plain))
             {
-                result.AddError("--secret and --plain cannot both hold; give one.");
+                result.AddError("--secret and --plain cannot be combined.");
             }
 
             if (result.GetValue(scope) is { } given && given.StartsWith("node/", StringComparison.Ordinal) && given.Any(char.IsAsciiLetterUpper))
             {
-                result.AddError($"No node has a name with capitals; write --scope {given.ToLowerInvariant()}");
+                result.AddError($"Node names are lowercase; use --scope {given.ToLowerInvariant()}");
             }
 
             if (result.GetResult(ifVersion) is not null && result.GetResult(pairs) is { Tokens.Count: > 1 })
             {
-                result.AddError("--if-version goes with one variable; give one KEY=VALUE.");
+                result.AddError("--if-version applies to a single variable; give one KEY=VALUE.");
             }
         });
         return verb.Does(kit, async call =>
         {
-            var reading = call.Value(text) ? VarText.Reading.Text : call.Value(json) ? VarText.Reading.Json : VarText.Reading.Guess;
+            var reading = (call.Value(text), call.Value(json)) switch
+            {
+                (true, _) => VarText.Reading.Text,
+                (_, true) => VarText.Reading.Json,
+                _ => VarText.Reading.Guess,
+            };
             var assignments = await VarText.Read(call.Value(pairs), reading, call.Terminal, call.Stop);
             await Set(call, call.Value(scope) ?? ScopeText.Default, assignments, call.Value(secret), call.Value(plain), call.Value(ifVersion));
         });
@@ -75,7 +80,6 @@ internal static class VarSet
         Print(call, request, await Send(call, request));
     }
 
-    /// <summary>The write that set and import share.</summary>
     public static Task<WriteReply> Send(Call call, SetVarsRequest request) => call.Write(request, options => call.Daemon.Vars.SetVarsAsync(request, options));
 
     private static void Print(Call call, SetVarsRequest request, WriteReply reply)
@@ -87,6 +91,6 @@ internal static class VarSet
         Note(call, reply.Notes);
     }
 
-    /// <summary>What else people should know of a write.</summary>
+    /// <summary>Prints the notes that the daemon returned for a write.</summary>
     public static void Note(Call call, IEnumerable<string> notes) => notes.ToList().ForEach(note => Report.Note(call.Terminal, note));
 }

@@ -10,9 +10,9 @@ internal static class VarWatch
 {
     public static Verb Create(Kit kit)
     {
-        var scope = Flags.Scope("--scope", "Of this scope alone [default: all]");
-        var prefix = new Option<string>("--prefix") { Description = "Whose keys begin with this", HelpName = "TEXT" };
-        var since = Since.Option("Only changes of this time, or after this position [default: the variables now, then changes]");
+        var scope = Flags.Scope("--scope", "Only this scope [default: all]");
+        var prefix = new Option<string>("--prefix") { Description = "Only keys that start with this text", HelpName = "TEXT" };
+        var since = Since.Option("Only changes since this time, or after this position [default: the current variables, then changes]");
         return new Verb(
             "watch", "Print variables and each change, until Ctrl-C (exit 130)", "pryvd var watch", "pryvd var watch --scope cluster -o json")
         { scope, prefix, since }.Does(kit, async call => await new Watch(call).Follow(

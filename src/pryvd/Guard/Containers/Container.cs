@@ -3,11 +3,11 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Guard.Containers;
 
-/// <summary>The container of an instance. All its runs share one name, so the engine itself refuses two at once.</summary>
-/// <param name="engine">Where it is.</param>
-/// <param name="name">Its name.</param>
-/// <param name="guard">Mark of this guard.</param>
-/// <param name="network">Name of the network of its instance; empty where it has none.</param>
+/// <summary>
+/// The container of an instance. All runs of the instance share one name, so the engine itself prevents two at once.
+/// </summary>
+/// <param name="guard">This guard's marker.</param>
+/// <param name="network">Name of the instance's network, or empty if it has none.</param>
 internal sealed class Container(Engine engine, string name, string guard = "", string network = "")
 {
     private const int MostTries = 10;
@@ -15,7 +15,7 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
 
     private ContainerVolumes? _volumes;
 
-    // Known once it was created or found. A later run has another container under the same name.
+    // Set once the container was created or found. A later run has a different container under the same name.
     private string? _id;
 
     public string Name => name;
@@ -24,16 +24,15 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
 
     private ContainerVolumes Volumes => _volumes ??= new ContainerVolumes(engine, name);
 
-    /// <summary>What its requests begin with.</summary>
+    /// <summary>The path prefix of API requests for this container.</summary>
     public string Path => $"/containers/{_id ?? name}";
 
-    /// <summary>Creates and starts it. What an earlier run has left under its name is removed first.</summary>
-    /// <param name="order">What to create.</param>
+    /// <summary>Creates and starts the container, after removing any container that an earlier run left under its name.</summary>
     /// <param name="mark">NAME=VALUE that marks all processes of the run.</param>
-    /// <param name="isWanted">Whether it may still run. The engine may take longer than a lease lasts.</param>
-    /// <returns>Pid of its main process; 0 when it has ended already.</returns>
-    /// <exception cref="EngineException">It was not started.</exception>
-    /// <exception cref="EngineSilenceException">It may run, or may still start.</exception>
+    /// <param name="isWanted">Whether the run may still start. The engine may take longer than the lease lasts.</param>
+    /// <returns>The pid of the main process, or 0 if it has already exited.</returns>
+    /// <exception cref="EngineException">The container was not started.</exception>
+    /// <exception cref="EngineSilenceException">The container may be running, or may still start.</exception>
     public int Start(GuardContainerOrder order, string mark, Func<bool> isWanted)
     {
         var shared = network.Length > 0 ? new InstanceNetwork(engine, network, guard) : null;
@@ -43,7 +42,7 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
             MakeRoom(ContainerOrders.InstanceOf(order));
             Volumes.Make(order.Volumes);
             _id = engine.Post($"/containers/create?name={name}", ContainerOrders.Json(order, guard, mark, shared, network, name)).GetProperty("Id").GetString();
-            return isWanted() ? Begin() : throw new EngineException("It was told to stop, or its lease ended, before the container engine could start it.");
+            return isWanted() ? Begin() : throw new EngineException("It was stopped, or its lease expired, before the container engine could start it.");
         }
         finally
         {
@@ -51,8 +50,8 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
         }
     }
 
-    /// <summary>Null when there is none.</summary>
-    /// <exception cref="GuardException">The engine refused or did not answer.</exception>
+    /// <summary>Returns null if the container does not exist.</summary>
+    /// <exception cref="GuardException">The engine rejected the request or did not answer.</exception>
     public ContainerState? Read()
     {
         if (engine.Find($"{Path}/json") is not { } found)
@@ -65,8 +64,8 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
         return state;
     }
 
-    /// <summary>Lets it go on if somebody has paused it.</summary>
-    /// <inheritdoc cref="Read"/>
+    /// <summary>Unpauses the container if it is paused.</summary>
+    /// <exception cref="GuardException">The engine rejected the request or did not answer.</exception>
     public void Resume()
     {
         if (Read() is { IsPaused: true } state && state.Guard == guard)
@@ -75,8 +74,10 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
         }
     }
 
-    /// <summary>Removes it, whatever it does. One of somebody else is left alone.</summary>
-    /// <inheritdoc cref="Read"/>
+    /// <summary>
+    /// Removes the container, even if it is running. A container that does not belong to this guard is left alone.
+    /// </summary>
+    /// <exception cref="GuardException">The engine rejected the request or did not answer.</exception>
     public void Remove()
     {
         var state = Read();
@@ -104,18 +105,18 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
             }
             catch (EngineException) when (Read() is null)
             {
-                // Somebody else removed it at the same time.
+                // The container was removed concurrently.
                 return;
             }
             catch (EngineException) when (tries < MostTries)
             {
-                // podman refuses while the container ends by itself.
+                // podman rejects the removal while the container is exiting on its own.
                 _ = Sys.Poll([], 0, PauseMs);
             }
         }
     }
 
-    /// <summary>Removes the network of its instance, if nothing is in it any more.</summary>
+    /// <summary>Removes the instance's network if no container uses it any more.</summary>
     public void LeaveNetwork() => new InstanceNetwork(engine, network, guard).Remove();
 
     private int Begin()
@@ -126,7 +127,7 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
         }
         catch (EngineException) when (Read() is { IsOver: true })
         {
-            // podman complains of a program that ended while it was still looking at it.
+            // podman reports an error if the program exits while podman is still starting it.
         }
 
         return Read()?.Pid ?? 0;
@@ -136,7 +137,7 @@ internal sealed class Container(Engine engine, string name, string guard = "", s
     {
         if (Read() is { } former && (former.Guard != guard || (former.Instance is { } other && other != instance)))
         {
-            throw new EngineException($"There is a container {name} already {(former.Guard == guard ? $"of {former.Instance}" : "that was not started by this guard")}. Rename or remove that one.");
+            throw new EngineException($"A container named {name} already exists {(former.Guard == guard ? $"for {former.Instance}" : "that was not started by this guard")}. Rename or remove it.");
         }
 
         Remove();

@@ -8,10 +8,11 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// A short command in a container. The engine runs it as 'docker exec' does: with the container's user, groups, folder, limits and confinement. It takes a thread for as long
-/// as it runs. What it leaves behind in the container goes on, unless it was killed.
+/// A short command in a container. The engine runs it like 'docker exec', with the container's user, groups, working directory,
+/// limits and confinement. It occupies a thread while it runs. Processes that it leaves in the container keep running, unless the
+/// command was killed.
 /// </summary>
-/// <param name="container">Which must run.</param>
+/// <param name="container">A running container.</param>
 /// <param name="order">The command. Its environment is added to that of the container.</param>
 /// <param name="mark">NAME=VALUE that marks all processes of the command.</param>
 internal sealed class ContainerCommand(Container container, GuardCommand order, string mark)
@@ -24,21 +25,21 @@ internal sealed class ContainerCommand(Container container, GuardCommand order, 
     private readonly EndableConnection _connection = new();
     private string _asked = "";
 
-    /// <summary>Name of the container.</summary>
     public string Place => container.Name;
 
     public string Mark => mark;
 
     private bool HasTerminal => order.Terminal is not null;
 
-    /// <summary>After <see cref="Run"/>: whether the engine may still have it before it, or runs what should be over.</summary>
+    /// <summary>After <see cref="Run"/>: whether the engine may still start the command, or may still be running it.</summary>
     public bool IsInDoubt => _asked.Length > 0;
 
     private int LeftMs => (int)Math.Clamp(_endBootMs - BootClock.NowMs(), 0, int.MaxValue);
 
-    /// <returns>Its exit code; null when it was killed, at its timeout or because it was cancelled.</returns>
-    /// <exception cref="EngineSilenceException">The engine did not run it in time, or does not say how it ended.</exception>
-    /// <exception cref="EngineException">The engine refused.</exception>
+    /// <returns>The exit code, or null if the command was killed because it timed out or was cancelled.</returns>
+    /// <exception cref="EngineSilenceException">The engine did not run the command in time, or did not report its exit
+    /// code.</exception>
+    /// <exception cref="EngineException">The engine rejected the command.</exception>
     public int? Run()
     {
         try
@@ -57,7 +58,7 @@ internal sealed class ContainerCommand(Container container, GuardCommand order, 
         }
         catch (EngineSilenceException)
         {
-            // If the command is there, it was too slow itself. If not, its engine was.
+            // If the command's processes exist, the command itself timed out. Otherwise the engine was too slow.
             if ((_connection.IsEnded || LeftMs == 0) && Kill())
             {
                 _asked = "";
@@ -68,16 +69,16 @@ internal sealed class ContainerCommand(Container container, GuardCommand order, 
         }
         catch (Exception deaf) when (deaf is IOException or UnauthorizedAccessException)
         {
-            // Nobody takes its output any more.
+            // The caller no longer reads the output.
             _ = Kill();
             return null;
         }
     }
 
-    /// <summary>Ends <see cref="Run"/>, and the command. Callable from any thread.</summary>
+    /// <summary>Aborts <see cref="Run"/> and the command. Callable from any thread.</summary>
     public void Cancel() => _connection.End();
 
-    /// <summary>Gives its terminal another size, on a thread of its own. Callable from any thread.</summary>
+    /// <summary>Resizes the command's terminal on a separate thread. Callable from any thread.</summary>
     public void Resize(GuardSize size) => new Thread(() =>
     {
         try
@@ -89,11 +90,11 @@ internal sealed class ContainerCommand(Container container, GuardCommand order, 
         }
         catch (GuardException)
         {
-            // It has just ended, or goes on with the size that it has.
+            // The command has just exited, or keeps its current size.
         }
     }, StackBytes) { Name = Place, IsBackground = true }.Start();
 
-    /// <summary>Returns when nothing of the command can start any more: an engine that did not answer may have it still before it.</summary>
+    /// <summary>Waits until the command can no longer start. An engine that did not answer may still have it queued.</summary>
     public void Finish()
     {
         _ = IsInDoubt && Kill();
@@ -112,7 +113,7 @@ internal sealed class ContainerCommand(Container container, GuardCommand order, 
                 return true;
             }
 
-            // Who may not look into the processes of others knows this number.
+            // Fall back to the pid from the engine, for a guard that may not read the environment of other users' processes.
             if (!Kill() && exec.GetProperty("Pid").GetInt32() is > 0 and var pid)
             {
                 _ = Sys.Kill(pid, PosixSignals.Kill);
@@ -120,18 +121,18 @@ internal sealed class ContainerCommand(Container container, GuardCommand order, 
         }
         catch (EngineException)
         {
-            // Without its engine it never starts.
+            // Without its engine, the command can never start.
             return true;
         }
         catch (EngineSilenceException)
         {
-            // Asked again.
+            // The caller polls again.
         }
 
         return false;
     }
 
-    /// <returns>Whether there was something to kill.</returns>
+    /// <returns>Whether any process was killed.</returns>
     private bool Kill() => MarkedCommands.Kill(line => line == mark);
 
     private static byte[] Bytes(JsonObject json) => System.Text.Encoding.UTF8.GetBytes(json.ToJsonString());
@@ -189,7 +190,7 @@ internal sealed class ContainerCommand(Container container, GuardCommand order, 
         return answer.Read(room);
     }
 
-    /// <summary>Copies the standard input. The other end of it is closed when the command has ended.</summary>
+    /// <summary>Copies the standard input to the command. The caller closes the other end when the command has exited.</summary>
     private void Feed(object? connection)
     {
         try
@@ -206,14 +207,14 @@ internal sealed class ContainerCommand(Container container, GuardCommand order, 
         }
         catch (Exception over) when (over is IOException or UnauthorizedAccessException or SocketException or ObjectDisposedException)
         {
-            // The command reads no more, or nobody writes; its end says the rest.
+            // The command stopped reading or the input was closed. The exit code reports any failure.
         }
     }
 
-    // The paths are pipes of the caller, where .NET's locks have no place.
+    // The paths are pipes of the caller, so .NET must not lock them.
     private static FileStream Open(string path, ulong inode, FileAccess access)
     {
-        using var found = inode == 0 ? null : CallerFile.Find(path, inode) ?? throw new IOException($"{path} leads to another file by now");
+        using var found = inode == 0 ? null : CallerFile.Find(path, inode) ?? throw new IOException($"{path} now refers to a different file");
         return new FileStream(found is null ? path : CallerFile.PathOf(found), FileMode.Open, access, FileShare.ReadWrite, bufferSize: 0);
     }
 
@@ -229,7 +230,7 @@ internal sealed class ContainerCommand(Container container, GuardCommand order, 
 
             if (_connection.IsEnded || LeftMs == 0)
             {
-                throw new EngineSilenceException(string.Create(CultureInfo.InvariantCulture, $"The container engine at {container.Engine.Path} did not say within {order.TimeoutMs} ms how a command in {Place} ended."));
+                throw new EngineSilenceException(string.Create(CultureInfo.InvariantCulture, $"The container engine at {container.Engine.Path} did not report the exit code of a command in {Place} within {order.TimeoutMs} ms."));
             }
 
             _ = Sys.Poll([], 0, pauseMs);

@@ -4,14 +4,12 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// Looks after the container of one run from its start to its removal. It has a thread of its own, because an engine may be slow or hang, and nothing
-/// else in the guard may wait for it.
+/// Supervises the container of one run from its start to its removal. It has its own thread, because an engine may be slow or
+/// hang and must not block the guard.
 /// </summary>
-/// <param name="run">The run.</param>
-/// <param name="container">Its container.</param>
-/// <param name="log">Takes the output.</param>
-/// <param name="runs">Told on the guard's main thread.</param>
-/// <param name="inbox">Of that thread.</param>
+/// <param name="log">Receives the container's output.</param>
+/// <param name="runs">Notified on the guard's main thread.</param>
+/// <param name="inbox">The main thread's inbox.</param>
 internal sealed class ContainerKeeper(Run run, Container container, ContainerLog log, Runs runs, Inbox inbox)
 {
     private const int StackBytes = 256 << 10;
@@ -26,9 +24,8 @@ internal sealed class ContainerKeeper(Run run, Container container, ContainerLog
     public Container Container => container;
 
     /// <summary>Creates the container, starts it and watches it.</summary>
-    /// <param name="order">What to create.</param>
     /// <param name="mark">NAME=VALUE that marks all processes of the run.</param>
-    /// <param name="former">Keepers of the same instance. They may still be removing containers.</param>
+    /// <param name="former">Earlier supervisors of the same instance, which may still be removing their containers.</param>
     public void Start(GuardContainerOrder order, string mark, IReadOnlyList<ContainerKeeper> former) => Begin(() =>
     {
         foreach (var keeper in former)
@@ -52,14 +49,16 @@ internal sealed class ContainerKeeper(Run run, Container container, ContainerLog
         inbox.Do(() => runs.ContainerEnded(run, null));
     });
 
-    /// <summary>The main process has ended.</summary>
+    /// <summary>Called when the main process has exited.</summary>
     public void ProcessEnded()
     {
         _hasEnded = true;
         log.Leave();
     }
 
-    /// <summary>The container was told to stop. One that somebody has paused hears of it only when it goes on.</summary>
+    /// <summary>
+    /// Called after a stop signal was sent. Unpauses the container, because a paused one does not receive the signal.
+    /// </summary>
     public void Resume()
     {
         if (Interlocked.Exchange(ref _isResuming, true))
@@ -78,7 +77,7 @@ internal sealed class ContainerKeeper(Run run, Container container, ContainerLog
         }
         catch (GuardException)
         {
-            // The agent asks again, and so does this.
+            // The agent repeats its stop request, which retries this.
         }
         finally
         {
@@ -139,10 +138,10 @@ internal sealed class ContainerKeeper(Run run, Container container, ContainerLog
         _ = TryRemove();
     }
 
-    /// <summary>Removes the network that it shared with others.</summary>
+    /// <summary>Removes the network that the container shared with the other parts.</summary>
     public void LeaveNetwork() => new Thread(container.LeaveNetwork, StackBytes) { Name = container.Name, IsBackground = true }.Start();
 
-    /// <returns>Whether the run is over. The state is null when nobody can say how it ended.</returns>
+    /// <returns>Whether the run is over. The state is null if the exit status is unknown.</returns>
     private bool TryReadEnd(int pid, out ContainerState? state)
     {
         state = null;
@@ -160,7 +159,7 @@ internal sealed class ContainerKeeper(Run run, Container container, ContainerLog
             }
             else if (state is { IsNew: true } && _hasEnded)
             {
-                // The engine has lost what it knew of the run, as podman does when its files in /run are gone.
+                // The engine has lost its state of the run, as podman does when its files in /run are deleted.
                 container.Remove();
                 state = null;
             }
@@ -171,7 +170,7 @@ internal sealed class ContainerKeeper(Run run, Container container, ContainerLog
             }
             else if (state is not null)
             {
-                // Somebody has restarted it by hand. The agent starts it again as it should be.
+                // The container was restarted manually. Remove it, so that the agent starts it again properly.
                 container.Remove();
                 state = null;
             }
@@ -180,12 +179,12 @@ internal sealed class ContainerKeeper(Run run, Container container, ContainerLog
         }
         catch (GuardException failure)
         {
-            Say(_hasEnded ? $"it has ended, and how is not known yet: {failure.Message}" : "");
+            Say(_hasEnded ? $"it has exited, but its exit code is not known yet: {failure.Message}" : "");
             return false;
         }
     }
 
-    // Whatever the engine refuses here, the state of the container says more.
+    // Engine errors are ignored here, because the container's state is more informative.
     private static void CopyLog(Action copy)
     {
         try
@@ -194,7 +193,7 @@ internal sealed class ContainerKeeper(Run run, Container container, ContainerLog
         }
         catch (EngineException)
         {
-            // Looked at next.
+            // The container's state is checked next.
         }
     }
 
@@ -207,7 +206,9 @@ internal sealed class ContainerKeeper(Run run, Container container, ContainerLog
         }
     }
 
-    /// <summary>Null when nothing is left. What stays is removed before the next run of the instance.</summary>
+    /// <summary>
+    /// Returns null on success, otherwise the error. Anything left over is removed before the next run of the instance.
+    /// </summary>
     private string? TryRemove()
     {
         try

@@ -4,9 +4,8 @@ using Pryvd.Guard.Output;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>Copies the output of a container from its engine to the log of its instance.</summary>
-/// <param name="container">Whose output.</param>
-/// <param name="place">The log.</param>
-/// <param name="position">How far it was copied.</param>
+/// <param name="place">The instance's log.</param>
+/// <param name="position">How far the output has been copied.</param>
 /// <param name="output">Writes the log.</param>
 internal sealed class ContainerLog(Container container, LogPlace place, LogPosition position, OutputPump output)
 {
@@ -17,8 +16,8 @@ internal sealed class ContainerLog(Container container, LogPlace place, LogPosit
     private readonly List<OutputLine> _lines = [];
     private readonly EndableConnection _followed = new();
 
-    /// <summary>Copies what comes, until the engine ends the stream or <see cref="Leave"/> is called.</summary>
-    /// <exception cref="GuardException">The engine refused or did not answer.</exception>
+    /// <summary>Copies output as it arrives, until the engine ends the stream or <see cref="Leave"/> is called.</summary>
+    /// <exception cref="GuardException">The engine rejected the request or did not answer.</exception>
     public void Follow()
     {
         try
@@ -27,15 +26,18 @@ internal sealed class ContainerLog(Container container, LogPlace place, LogPosit
         }
         catch (EngineSilenceException) when (_followed.IsEnded)
         {
-            // It was left before it began.
+            // Following was stopped before the response began.
         }
     }
 
-    /// <summary>Ends <see cref="Follow"/>, now and later. An engine may miss the end of a container, or tell of it late.</summary>
+    /// <summary>
+    /// Ends the current and all later calls to <see cref="Follow"/>. An engine may miss the exit of a container, or report it
+    /// late.
+    /// </summary>
     public void Leave() => _followed.End();
 
-    /// <summary>Copies the rest of an ended container.</summary>
-    /// <inheritdoc cref="Follow"/>
+    /// <summary>Copies the remaining output of an exited container.</summary>
+    /// <exception cref="GuardException">The engine rejected the request or did not answer.</exception>
     public void Finish()
     {
         Copy("", PatienceMs, null);

@@ -4,31 +4,32 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Guard.Containers;
 
-/// <summary>What an engine is asked to create for an instance.</summary>
+/// <summary>Builds the engine request that creates the container of an instance.</summary>
 internal static class ContainerOrders
 {
-    /// <summary>The label of every container that belongs to a guard; its value is the guard's mark. Others are never touched.</summary>
+    /// <summary>
+    /// The label on every container that belongs to a guard. Its value is the guard's marker. Containers without it are never
+    /// touched.
+    /// </summary>
     public const string Label = "pryvd.guard";
 
-    /// <summary>The label that says which instance it is.</summary>
+    /// <summary>The label that holds the instance id.</summary>
     public const string Instance = "pryvd.instance";
 
     private const long LeastLogBytes = 16 << 20;
     private const long NanosPerMilli = 1_000_000;
 
-    /// <summary>Exists where SELinux is on. Programs in containers then reach only folders that are labelled for them.</summary>
+    /// <summary>True if SELinux is enabled. Containers can then access only folders that are labelled for them.</summary>
     private static readonly bool _hasLabels = File.Exists("/sys/fs/selinux/enforce");
 
-    /// <param name="order">The order.</param>
-    /// <param name="guard">Mark of the guard.</param>
+    /// <param name="guard">The guard's marker.</param>
     /// <param name="mark">NAME=VALUE that marks all processes of the run.</param>
-    /// <param name="network">That its instance's containers share; null for none.</param>
-    /// <param name="name">Of that network.</param>
-    /// <param name="container">Its name.</param>
+    /// <param name="network">The network that the instance's containers share, or null.</param>
+    /// <param name="name">The name of that network.</param>
+    /// <param name="container">The name of the container.</param>
     public static byte[] Json(GuardContainerOrder order, string guard, string mark, InstanceNetwork? network = null, string name = "", string container = "") => Json(order, guard, mark, _hasLabels, network, name, container);
 
-    /// <param name="hasLabels">Whether folders must be labelled for the container.</param>
-    /// <inheritdoc cref="Json(GuardContainerOrder, string, string, InstanceNetwork?, string, string)"/>
+    /// <param name="hasLabels">Whether mounted folders need SELinux labels.</param>
     internal static byte[] Json(GuardContainerOrder order, string guard, string mark, bool hasLabels, InstanceNetwork? network = null, string name = "", string container = "")
     {
         var start = order.Order;
@@ -61,16 +62,17 @@ internal static class ContainerOrders
         return System.Text.Encoding.UTF8.GetBytes(body.ToJsonString());
     }
 
-    /// <summary>What the label <see cref="Instance"/> says.</summary>
+    /// <summary>Returns the value of the <see cref="Instance"/> label.</summary>
     public static string InstanceOf(GuardContainerOrder order) => $"{InstanceId.Of(order.Order.Component, order.Order.Ordinal) with { Part = order.Order.Part }}";
 
-    /// <summary>A container that never runs, to look into an image.</summary>
+    /// <summary>A request for a container that never runs, used to read files from an image.</summary>
     public static byte[] Empty(string image) =>
         System.Text.Encoding.UTF8.GetBytes(new JsonObject { ["Image"] = image, ["Cmd"] = Texts(["-"]), ["Labels"] = new JsonObject { [Label] = "-" } }.ToJsonString());
 
     /// <summary>
-    /// Of one of the engine's two files. The engine keeps output only until it is copied to the instance's own log, but what it writes while it begins another file may be lost. So that
-    /// is rare, both together have the size of that log, and never so little that a program is soon ahead of the copy.
+    /// Size of each of the engine's two log files. The engine needs to keep output only until it is copied to the instance's log,
+    /// but may lose lines when it rotates. To make rotation rare, both files together are as large as the instance's log, with a
+    /// minimum so that a program cannot quickly outrun the copy.
     /// </summary>
     private static long LogBytes(GuardOrder order) => Math.Max(LeastLogBytes, order.LogFileBytes * Math.Max(2, order.LogFiles) / 2);
 
@@ -80,14 +82,15 @@ internal static class ContainerOrders
         ["LogConfig"] = new JsonObject { ["Type"] = "json-file", ["Config"] = new JsonObject { ["max-size"] = $"{LogBytes(order.Order)}", ["max-file"] = "2" } },
         ["Mounts"] = hasLabels ? null : new JsonArray([.. order.Mounts.Select(mount => new JsonObject { ["Type"] = "bind", ["Source"] = mount.Source, ["Target"] = mount.Target, ["ReadOnly"] = mount.ReadOnly })]),
 
-        // Only this older form has labels: Z is one that no other container shares. Parts may share a folder.
+        // Only the older Binds form supports SELinux labels. Z is private to one container; parts use z, because they may share a
+        // folder.
         ["Binds"] = hasLabels ? Texts(order.Mounts.Select(mount => $"{mount.Source}:{mount.Target}:{(mount.ReadOnly ? "ro," : "")}{(order.Order.Part.Length > 0 ? "z" : "Z")}")) : null,
         ["Memory"] = order.MemoryBytes,
         ["NanoCpus"] = order.CpuMillis * NanosPerMilli,
         ["PidsLimit"] = order.Tasks,
     };
 
-    /// <summary>Lists and groups get more entries; anything else takes the place of what was there.</summary>
+    /// <summary>Merges objects recursively and appends to arrays. Any other value replaces the existing one.</summary>
     private static void Merge(JsonObject into, JsonObject more)
     {
         foreach (var (name, value) in more)

@@ -2,37 +2,36 @@ using System.Text.Json;
 
 namespace Pryvd.Guard.Containers;
 
-/// <summary>How a container is, in its engine's words.</summary>
-/// <param name="Id">Which no other container has.</param>
+/// <summary>The state of a container as its engine reports it.</summary>
 /// <param name="Status">created, running, paused, exited, ...</param>
-/// <param name="Pid">Of its main process on the machine; 0 when there is none.</param>
-/// <param name="ExitCode">As a shell says it: 128 and the signal's number when a signal ended it.</param>
-/// <param name="Guard">Mark of the guard that it belongs to; null for one of somebody else.</param>
+/// <param name="Pid">Host pid of the main process, or 0 if there is none.</param>
+/// <param name="ExitCode">As in a shell: 128 plus the signal number if a signal killed the process.</param>
+/// <param name="Guard">Marker of the guard that owns the container, or null if no guard does.</param>
 internal sealed record ContainerState(string Id, string Status, int Pid, int ExitCode, bool IsOutOfMemory, string? Guard)
 {
-    /// <summary>Which instance it is, if it says so.</summary>
+    /// <summary>The instance id from the container's label, if present.</summary>
     public string? Instance { get; private init; }
 
-    /// <summary>Names of its volumes.</summary>
+    /// <summary>Names of the container's volumes.</summary>
     public IReadOnlyList<string> Volumes { get; private init; } = [];
 
-    /// <summary>Whether its program has a terminal.</summary>
+    /// <summary>Whether the container has a terminal.</summary>
     public bool HasTerminal { get; private init; }
 
     private const int BySignal = 128;
     private const int LastSignal = 64;
 
-    /// <summary>Its main process is gone, and its exit code is known.</summary>
+    /// <summary>The main process has exited and its exit code is known.</summary>
     public bool IsOver => Status is "exited" or "dead";
 
-    /// <summary>To its engine it never ran.</summary>
+    /// <summary>According to the engine, the container has never run.</summary>
     public bool IsNew => Status == "created";
 
     public bool IsPaused => Status == "paused";
 
     public (int? ExitCode, int Signal) Exit => ExitCode is > BySignal and <= BySignal + LastSignal ? (null, ExitCode - BySignal) : (ExitCode, 0);
 
-    /// <summary>Reads the answer to an inspection.</summary>
+    /// <summary>Parses the response to an inspect request.</summary>
     public static ContainerState Of(JsonElement container)
     {
         var state = container.GetProperty("State");

@@ -6,18 +6,18 @@ using Pryv.Internal.V1;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// What the engine mounts for a container, such as folders of file servers. Both engines have that as volumes with options, which they mount while the container runs. The options may have
-/// passwords, so the volumes are made for one container, and go with it.
+/// Volumes that the engine mounts for a container, such as network shares. Both engines support these as volumes with options.
+/// The options may contain passwords, so each volume is created for one container and removed with it.
 /// </summary>
-/// <param name="container">Its name.</param>
+/// <param name="container">The name of the container.</param>
 internal sealed class ContainerVolumes(Engine engine, string container)
 {
-    // Stands in an option for one comma.
+    // How a literal comma is written in a mount option.
     private const string Comma = ",,";
 
     private int _made;
 
-    /// <exception cref="GuardException">The engine refused or did not answer.</exception>
+    /// <exception cref="GuardException">The engine rejected the request or did not answer.</exception>
     public void Make(IReadOnlyList<GuardVolume> volumes)
     {
         for (var number = 0; number < volumes.Count; number++)
@@ -28,19 +28,19 @@ internal sealed class ContainerVolumes(Engine engine, string container)
                 ["Name"] = NameOf(container, number), ["Driver"] = "local", ["DriverOpts"] = new JsonObject(volumes[number].Options.Select(option => KeyValuePair.Create(option.Key, (JsonNode?)option.Value))),
             };
 
-            // An engine gives one that is there with its old options.
+            // Delete first, because the engine would reuse an existing volume with its old options.
             engine.Delete($"/volumes/{NameOf(container, number)}");
             _made = number + 1;
             engine.Post("/volumes/create", Encoding.UTF8.GetBytes(order.ToJsonString()));
         }
     }
 
-    /// <summary>What a container is told of them.</summary>
+    /// <summary>Returns the mount entries for the container's create request.</summary>
     public static IEnumerable<JsonNode> Mounts(string container, IEnumerable<GuardVolume> volumes) =>
         volumes.Select((volume, number) => new JsonObject { ["Type"] = "volume", ["Source"] = NameOf(container, number), ["Target"] = volume.Target });
 
-    /// <summary>Removes those of a container that is gone.</summary>
-    /// <param name="names">Of all volumes that it had, as far as they are known.</param>
+    /// <summary>Removes the volumes of a removed container.</summary>
+    /// <param name="names">All known volume names of the container.</param>
     public void Remove(IEnumerable<string> names)
     {
         foreach (var volume in names.Where(volume => volume.StartsWith(NameOf(container, null), StringComparison.Ordinal)).Union(Enumerable.Range(0, _made).Select(number => NameOf(container, number)), StringComparer.Ordinal))
@@ -51,18 +51,20 @@ internal sealed class ContainerVolumes(Engine engine, string container)
             }
             catch (GuardException)
             {
-                // Somebody uses it by hand, or the engine is away. The next start makes it anew.
+                // The volume is in use elsewhere, or the engine is down. The next start recreates the volume.
             }
         }
     }
 
-    /// <summary>Of the volumes that a container has, as its engine describes it.</summary>
+    /// <summary>Returns the volume names from a container's inspect response.</summary>
     public static IReadOnlyList<string> NamesIn(JsonElement found) => found.TryGetProperty("Mounts", out var mounts) && mounts.ValueKind == JsonValueKind.Array
         ? [.. mounts.EnumerateArray().Select(mount => mount.TryGetProperty("Name", out var name) ? name.GetString() ?? "" : "").Where(name => name.Length > 0)] : [];
 
     private static string NameOf(string container, int? number) => $"{container}-share-{number}";
 
-    /// <summary>docker gives options to the kernel, podman to a program that knows no way to write a comma.</summary>
+    /// <summary>
+    /// docker passes the options to the kernel, but podman passes them to a program that cannot escape a comma.
+    /// </summary>
     private void RequireOptions(GuardVolume volume)
     {
         if (volume.Options.Values.Any(text => text.Contains(Comma, StringComparison.Ordinal)) && engine.Find("/version")?.ToString().Contains("podman", StringComparison.OrdinalIgnoreCase) == true)

@@ -2,7 +2,7 @@ using System.Net.Sockets;
 
 namespace Pryvd.Guard.Containers;
 
-/// <summary>A connection to the engine that any thread may end, also before it is there.</summary>
+/// <summary>A connection to the engine that any thread can abort, even before it is established.</summary>
 internal sealed class EndableConnection
 {
     private readonly Lock _gate = new();
@@ -41,7 +41,7 @@ internal sealed class EndableConnection
         }
         catch (Exception gone) when (gone is SocketException or ObjectDisposedException)
         {
-            // It has ended by itself.
+            // The connection is already closed.
         }
     }
 }

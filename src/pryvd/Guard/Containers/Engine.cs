@@ -7,10 +7,10 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// A container engine on its Unix socket: docker, or podman, which answers the same requests. HTTP 1.0 keeps this small, because an answer then ends
-/// with its connection. Calls block, and an engine that says nothing for a while counts as silent.
+/// Client for a container engine on its Unix socket: docker, or podman, which has the same API. HTTP 1.0 keeps the client small,
+/// because a response ends with its connection. Calls block, and time out if the engine sends nothing for a while.
 /// </summary>
-/// <param name="path">Of the socket.</param>
+/// <param name="path">Path of the socket.</param>
 internal sealed class Engine(string path)
 {
     private const int PatienceMs = 20_000;
@@ -20,9 +20,9 @@ internal sealed class Engine(string path)
 
     public string Path => path;
 
-    /// <summary>Null when the engine knows no such thing.</summary>
-    /// <exception cref="EngineException">It refused, or there is no engine.</exception>
-    /// <exception cref="EngineSilenceException">It did not answer.</exception>
+    /// <summary>Returns null if the resource does not exist.</summary>
+    /// <exception cref="EngineException">The engine rejected the request, or there is no engine.</exception>
+    /// <exception cref="EngineSilenceException">The engine did not answer.</exception>
     public JsonElement? Find(string target)
     {
         for (var tries = 1; ; tries++)
@@ -34,12 +34,12 @@ internal sealed class Engine(string path)
             }
             catch (EngineException gone) when (gone.Message.Contains("no such container", StringComparison.Ordinal))
             {
-                // podman says it like this while it removes one.
+                // podman returns this error while it is removing a container.
                 return null;
             }
             catch (EngineException ending) when (tries < MostTries && ending.Message.Contains("no such process", StringComparison.Ordinal))
             {
-                // podman says it like this of one whose program ends while it looks at it.
+                // podman returns this error if the container's process exits during the inspection.
                 _ = Sys.Poll([], 0, PauseMs);
             }
         }
@@ -63,15 +63,16 @@ internal sealed class Engine(string path)
         }
     }
 
-    /// <param name="method">Of HTTP.</param>
+    /// <summary>Sends an HTTP request.</summary>
     /// <param name="target">Path and query.</param>
-    /// <param name="body">Of the request; null for none.</param>
-    /// <param name="type">Of the body.</param>
-    /// <param name="patienceMs">For each piece of the answer; <see cref="Timeout.Infinite"/> for ever.</param>
-    /// <param name="connected">Gets the connection, so that another thread can end it. An answer may begin late.</param>
-    /// <param name="login">Of a registry, as the engine takes it; empty for none.</param>
-    /// <returns>The answer, whose body can be read as it arrives.</returns>
-    /// <inheritdoc cref="Find"/>
+    /// <param name="type">Content type of the body.</param>
+    /// <param name="patienceMs">Timeout for each read of the response, or <see cref="Timeout.Infinite"/>.</param>
+    /// <param name="connected">Receives the socket, so that another thread can abort the request while it waits for the
+    /// response.</param>
+    /// <param name="login">Registry credentials in the engine's format, or empty.</param>
+    /// <returns>The response, whose body can be streamed.</returns>
+    /// <exception cref="EngineException">There is no engine.</exception>
+    /// <exception cref="EngineSilenceException">The engine did not answer.</exception>
     public EngineAnswer Ask(string method, string target, Stream? body = null, string type = "application/json", int patienceMs = PatienceMs, Action<Socket>? connected = null, string login = "")
     {
         var socket = Connect(patienceMs);
@@ -85,13 +86,13 @@ internal sealed class Engine(string path)
         catch (Exception silence) when (silence is IOException or SocketException)
         {
             socket.Dispose();
-            throw new EngineSilenceException($"The container engine at {path} does not answer: {Reason(silence, patienceMs)}. Look at its service: systemctl status docker podman.");
+            throw new EngineSilenceException($"The container engine at {path} does not answer: {Reason(silence, patienceMs)}. Check its service: systemctl status docker podman.");
         }
     }
 
     private static string Reason(Exception silence, int patienceMs) => (silence as SocketException ?? silence.InnerException as SocketException)?.SocketErrorCode switch
     {
-        SocketError.TimedOut or SocketError.WouldBlock => $"nothing came within {patienceMs / 1000} s",
+        SocketError.TimedOut or SocketError.WouldBlock => $"no response within {patienceMs / 1000} s",
         _ => silence.Message.TrimEnd('.'),
     };
 
@@ -131,7 +132,7 @@ internal sealed class Engine(string path)
         }
         catch (IOException)
         {
-            // It refused before it had read everything, and its answer says why.
+            // The engine rejected the request before reading all of it. Its response has the reason.
         }
     }
 }

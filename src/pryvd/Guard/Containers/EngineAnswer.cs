@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace Pryvd.Guard.Containers;
 
-/// <summary>An answer of a container engine.</summary>
+/// <summary>An HTTP response from a container engine.</summary>
 internal sealed class EngineAnswer : IDisposable
 {
     private const int MostHeadBytes = 64 << 10;
@@ -16,29 +16,29 @@ internal sealed class EngineAnswer : IDisposable
 
     private EngineAnswer(Stream body, string engine, int status) => (_body, _engine, Status) = (body, engine, status);
 
-    /// <summary>Of HTTP.</summary>
+    /// <summary>The HTTP status code.</summary>
     public int Status { get; }
 
-    /// <exception cref="IOException">The connection ended before the answer began.</exception>
+    /// <exception cref="IOException">The connection closed before the response headers arrived.</exception>
     public static EngineAnswer Read(Stream stream, string engine)
     {
-        // Byte by byte, so that the body is left where it is.
+        // Read byte by byte, so that no part of the body is consumed.
         var head = new StringBuilder();
         while (!EndsWithEmptyLine(head))
         {
-            head.Append(stream.ReadByte() is var next and >= 0 && head.Length < MostHeadBytes ? (char)next : throw new IOException("it hung up"));
+            head.Append(stream.ReadByte() is var next and >= 0 && head.Length < MostHeadBytes ? (char)next : throw new IOException("it closed the connection"));
         }
 
         var words = head.ToString().Split(' ', 3);
         return words.Length == 3 && int.TryParse(words[1], NumberStyles.None, CultureInfo.InvariantCulture, out var status)
             ? new EngineAnswer(stream, engine, status)
-            : throw new IOException("it speaks no HTTP");
+            : throw new IOException("its response is not HTTP");
     }
 
     public Stream Body => _body;
 
-    /// <summary>The whole body; undefined when it is empty.</summary>
-    /// <exception cref="EngineException">The engine refused.</exception>
+    /// <summary>Parses the whole body. The result is undefined if the body is empty.</summary>
+    /// <exception cref="EngineException">The engine rejected the request.</exception>
     public JsonElement Json()
     {
         Require();
@@ -49,11 +49,11 @@ internal sealed class EngineAnswer : IDisposable
         }
         catch (JsonException damage)
         {
-            throw new EngineException($"The container engine at {_engine} sent something else than JSON: {damage.Message}");
+            throw new EngineException($"The container engine at {_engine} sent a response that is not JSON: {damage.Message}");
         }
     }
 
-    /// <exception cref="EngineException">The engine refused.</exception>
+    /// <exception cref="EngineException">The engine rejected the request.</exception>
     public void Require()
     {
         if (Status >= Accepted)
@@ -62,7 +62,8 @@ internal sealed class EngineAnswer : IDisposable
         }
     }
 
-    /// <inheritdoc cref="Read(Span{byte})"/>
+    /// <summary>Reads the whole body as text.</summary>
+    /// <exception cref="EngineSilenceException">The response was cut off.</exception>
     public string Text()
     {
         using var whole = new MemoryStream();
@@ -75,8 +76,8 @@ internal sealed class EngineAnswer : IDisposable
         return Encoding.UTF8.GetString(whole.GetBuffer(), 0, (int)whole.Length);
     }
 
-    /// <summary>Reads the next piece of the body; 0 at its end.</summary>
-    /// <exception cref="EngineSilenceException">The answer broke off.</exception>
+    /// <summary>Reads the next chunk of the body. Returns 0 at the end.</summary>
+    /// <exception cref="EngineSilenceException">The response was cut off.</exception>
     public int Read(Span<byte> piece)
     {
         try
@@ -85,7 +86,7 @@ internal sealed class EngineAnswer : IDisposable
         }
         catch (IOException broken)
         {
-            throw new EngineSilenceException($"The container engine at {_engine} broke off its answer: {broken.Message}");
+            throw new EngineSilenceException($"The response of the container engine at {_engine} was cut off: {broken.Message}");
         }
     }
 

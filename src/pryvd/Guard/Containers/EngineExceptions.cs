@@ -3,7 +3,7 @@ namespace Pryvd.Guard.Containers;
 /// <summary>A container engine refused a request. Nothing was done.</summary>
 internal class EngineException(string message) : GuardException(message);
 
-/// <summary>There is no container engine, or not at this moment. Nothing was done.</summary>
+/// <summary>No container engine is installed or running. Nothing was done.</summary>
 internal sealed class EngineMissingException(string message) : EngineException(message);
 
 /// <summary>A container engine did not answer. It may have done what was asked, or may still do it.</summary>

@@ -2,7 +2,10 @@ using System.Text.Json;
 
 namespace Pryvd.Guard.Containers;
 
-/// <summary>What an engine says while it works: a JSON object a line. A failure is one of them, because the answer had begun before.</summary>
+/// <summary>
+/// The progress output of an engine, one JSON object per line. Failures are reported in this stream too, because the HTTP status
+/// has already been sent.
+/// </summary>
 internal static class EngineProgress
 {
     /// <exception cref="EngineException">The work failed.</exception>

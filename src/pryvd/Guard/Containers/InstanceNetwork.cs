@@ -7,27 +7,30 @@ using Pryv.Internal.V1;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// The network that the containers of an instance share. The engine chooses its range where the component does not, and each part has a fixed address there, so that the others find it by its
-/// name however often it starts. Names are written into each container, which takes no name server of the engine.
+/// The network that the containers of an instance share. The engine chooses its subnet unless the component does. Each part has a
+/// fixed address, so that the others can reach it by name across restarts. The names are written into each container's hosts
+/// file, so the engine's DNS server is not needed.
 /// </summary>
-/// <param name="name">Of the network.</param>
-/// <param name="guard">Mark of this guard.</param>
+/// <param name="guard">This guard's marker.</param>
 internal sealed class InstanceNetwork(Engine engine, string name, string guard)
 {
     private const int MostTries = 5;
 
-    // Both engines speak of them when all ranges are taken.
+    // Both engines use this word in the error that they return when no subnet is free.
     private const string Pools = "pool";
 
     private const string ProjectLabel = "com.docker.compose.project";
 
-    // Two parts that start at the same time make one network.
+    // Ensures that two parts that start at the same time create only one network.
     private static readonly Lock _gate = new();
 
-    // Networks that containers are about to join, and how many.
+    // Number of containers that are about to join each network.
     private static readonly Dictionary<string, int> _entered = [];
 
-    /// <summary>Keeps <see cref="Remove"/> away until <see cref="Entered"/>: to the engine nobody is in it before a container runs.</summary>
+    /// <summary>
+    /// Blocks <see cref="Remove"/> until <see cref="Entered"/> is called, because the engine considers the network unused until a
+    /// container runs.
+    /// </summary>
     public void Enter()
     {
         lock (_gate)
@@ -47,11 +50,10 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         }
     }
 
-    /// <summary>Makes it where it is missing.</summary>
-    /// <param name="asked">What it shall have.</param>
-    /// <param name="component">That of the instance.</param>
-    /// <returns>Its name, the address of each part by its name, and that of the node under which containers reach programs there.</returns>
-    /// <exception cref="GuardException">The engine refused or did not answer.</exception>
+    /// <summary>Creates the network if it does not exist.</summary>
+    /// <returns>The network's name, the address of each part by name, and the address at which containers reach programs on the
+    /// node.</returns>
+    /// <exception cref="GuardException">The engine rejected the request or did not answer.</exception>
     public (string Name, IReadOnlyDictionary<string, string> Parts, string Node) Make(GuardNetwork asked, string component)
     {
         lock (_gate)
@@ -65,7 +67,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         }
     }
 
-    /// <summary>Removes it, unless somebody is in it.</summary>
+    /// <summary>Removes the network unless it is in use.</summary>
     public void Remove()
     {
         try
@@ -80,7 +82,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         }
         catch (GuardException)
         {
-            // In use again, or the engine is away. The next run of the instance takes it as it is.
+            // The network is in use again, or the engine is down. The next run of the instance reuses it.
         }
     }
 
@@ -91,10 +93,10 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             return null;
         }
 
-        return LabelOf(found, ContainerOrders.Label) == guard ? found : throw new EngineException($"There is a network {name} already that was not made by this guard. Rename or remove that one.");
+        return LabelOf(found, ContainerOrders.Label) == guard ? found : throw new EngineException($"A network named {name} already exists that was not created by this guard. Rename or remove it.");
     }
 
-    /// <summary>The network with the range in which parts have fixed addresses.</summary>
+    /// <summary>Finds or creates the network with the subnet that the parts' fixed addresses require.</summary>
     private JsonElement WithRange(GuardNetwork asked, string component)
     {
         if (Find() is { } found)
@@ -104,7 +106,8 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
                 return found;
             }
 
-            // It is left over from another version of the component. The engine refuses while a part of that one still runs.
+            // The network is left over from another version of the component. The engine refuses to delete it while a part of
+            // that version still runs.
             engine.Delete($"/networks/{name}");
         }
 
@@ -122,7 +125,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         }
     }
 
-    /// <summary>A network in the way of this range.</summary>
+    /// <summary>Returns a network whose subnet overlaps this range, or null.</summary>
     private JsonElement? Other(string range)
     {
         var wished = IPNetwork.Parse(range);
@@ -133,7 +136,10 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             .Any(item => item.TryGetProperty("Subnet", out var text) && IPNetwork.TryParse(text.GetString(), out var subnet) && (wished.Contains(subnet.BaseAddress) || subnet.Contains(wished.BaseAddress)));
     }
 
-    /// <summary>Whether the compose project whose place the component has taken had this network, and nobody else is in it. The project needs it if it comes back, so it stays, and no engine has two with one range.</summary>
+    /// <summary>
+    /// Whether the network belongs to the compose project that this component took over, and has no other containers. The network
+    /// is then reused: the project needs it for a rollback, and an engine cannot have two networks with the same subnet.
+    /// </summary>
     private bool IsLeftBy(string project, JsonElement network, string range)
     {
         var inside = network.TryGetProperty("Containers", out var containers) && containers.ValueKind == JsonValueKind.Object ? containers.EnumerateObject().Select(item => item.Value.GetProperty("Name").GetString()!) : [];
@@ -147,7 +153,10 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
 
     private static JsonObject RangeOrder(string subnet, string gateway) => new() { ["Config"] = new JsonArray(new JsonObject { ["Subnet"] = subnet, ["Gateway"] = gateway }) };
 
-    /// <summary>Engines give fixed addresses only in a range that somebody named, so the range that the engine finds free is asked for by name.</summary>
+    /// <summary>
+    /// Engines allow fixed addresses only in an explicitly specified subnet. So let the engine pick a free subnet, then recreate
+    /// the network with that subnet.
+    /// </summary>
     private JsonElement Create()
     {
         for (var tries = 1; ; tries++)
@@ -162,7 +171,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
             }
             catch (EngineException) when (tries < MostTries)
             {
-                // Somebody else has taken the range meanwhile.
+                // Another network took the subnet in the meantime.
             }
         }
     }
@@ -176,7 +185,7 @@ internal sealed class InstanceNetwork(Engine engine, string name, string guard)
         catch (EngineException refusal) when (refusal.Message.Contains(Pools, StringComparison.Ordinal))
         {
             throw new EngineException(
-                $"{refusal.Message.TrimEnd('.', '\n')}. So no network is left for the containers of the instance. Remove those that nothing uses ('docker network prune' or 'podman network prune'), or give the engine more: 'default-address-pools' in /etc/docker/daemon.json, 'default_subnet_pools' in containers.conf.");
+                $"{refusal.Message.TrimEnd('.', '\n')}. No subnet is left for the containers of the instance. Remove unused networks ('docker network prune' or 'podman network prune'), or give the engine more subnets: 'default-address-pools' in /etc/docker/daemon.json, 'default_subnet_pools' in containers.conf.");
         }
     }
 

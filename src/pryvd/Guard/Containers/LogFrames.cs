@@ -2,8 +2,11 @@ using System.Buffers.Binary;
 
 namespace Pryvd.Guard.Containers;
 
-/// <summary>Cuts a stream of a container's output into its entries. An entry has eight bytes of head: the stream, three zeros, and the length, big endian.</summary>
-/// <param name="isTerminal">Whether the container has a terminal: its entries are lines, and have no head.</param>
+/// <summary>
+/// Splits a container's output stream into entries. Each entry has an eight-byte header: the stream, three zeros, and the
+/// big-endian length.
+/// </summary>
+/// <param name="isTerminal">Whether the container has a terminal. Its entries are then lines without a header.</param>
 internal sealed class LogFrames(bool isTerminal = false)
 {
     private const int HeadBytes = 8;
@@ -15,7 +18,7 @@ internal sealed class LogFrames(bool isTerminal = false)
     private byte[] _bytes = new byte[FirstRoomBytes];
     private int _length;
 
-    /// <summary>Room for the next piece of the stream.</summary>
+    /// <summary>The buffer space into which the next chunk of the stream is read.</summary>
     public Span<byte> Room
     {
         get
@@ -29,10 +32,10 @@ internal sealed class LogFrames(bool isTerminal = false)
         }
     }
 
-    /// <summary>Takes what was read into <see cref="Room"/>.</summary>
-    /// <param name="length">Bytes that were read.</param>
+    /// <summary>Processes the bytes that were read into <see cref="Room"/>.</summary>
+    /// <param name="length">Number of bytes read.</param>
     /// <param name="take">Called for each complete entry.</param>
-    /// <exception cref="EngineException">This is no output of a container.</exception>
+    /// <exception cref="EngineException">The data is not valid container output.</exception>
     public void Take(int length, EntryTaker take)
     {
         _length += length;
@@ -41,8 +44,10 @@ internal sealed class LogFrames(bool isTerminal = false)
         _length -= at;
     }
 
-    /// <summary>The stream is over. What a terminal shows last may have no end, such as a question.</summary>
-    /// <param name="take">Called for that, if its time is whole.</param>
+    /// <summary>
+    /// Called at the end of the stream. The last output of a terminal may lack a newline, for example a prompt.
+    /// </summary>
+    /// <param name="take">Called for that output if its timestamp is complete.</param>
     public void End(EntryTaker take)
     {
         if (isTerminal && _bytes.AsSpan(0, _length).Contains((byte)' '))
@@ -52,13 +57,13 @@ internal sealed class LogFrames(bool isTerminal = false)
         }
     }
 
-    /// <returns>How much of it was taken.</returns>
+    /// <returns>The number of bytes consumed.</returns>
     private int TakeLines(EntryTaker take)
     {
         var at = 0;
         while (_bytes.AsSpan(at, _length - at).IndexOf((byte)'\n') is >= 0 and var size)
         {
-            // A terminal ends each line with two characters.
+            // A terminal ends each line with CR LF.
             var end = at + size - (size > 0 && _bytes[at + size - 1] == '\r' ? 1 : 0);
             _bytes[end] = (byte)'\n';
             take("stdout", _bytes.AsSpan(at, end + 1 - at));
@@ -67,7 +72,8 @@ internal sealed class LogFrames(bool isTerminal = false)
 
         if (_length - at > MostEntryBytes)
         {
-            // A program that only ever draws its line again, such as a progress bar, never ends it. The rest is of the same entry, so it begins with the same time.
+            // A program that keeps redrawing one line, such as a progress bar, never ends it. Emit what there is, and keep the
+            // timestamp for the rest of the entry.
             take("stdout", _bytes.AsSpan(at, _length - at));
             _length = at + _bytes.AsSpan(at, _length - at).IndexOf((byte)' ') + 1;
         }
@@ -100,5 +106,5 @@ internal sealed class LogFrames(bool isTerminal = false)
 }
 
 /// <param name="stream">stdout or stderr.</param>
-/// <param name="entry">What was written, in a log after its time and a space.</param>
+/// <param name="entry">The output. In a log stream it is preceded by a timestamp and a space.</param>
 internal delegate void EntryTaker(string stream, ReadOnlySpan<byte> entry);

@@ -4,27 +4,26 @@ using System.Text;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// How far the output of a container was copied: the time of the last entry, and how many entries of that time were taken. Docker gives nanoseconds, podman seconds. It is in a file, so
-/// that the next guard continues there.
+/// How far the output of a container has been copied: the timestamp of the last entry, and the number of entries copied with that
+/// timestamp. Docker reports nanoseconds, podman seconds. The position is saved in a file, so that the next guard can resume from
+/// it.
 /// </summary>
-/// <param name="path">Of the file.</param>
-/// <param name="clock">Of the machine.</param>
 internal sealed class LogPosition(string path, TimeProvider clock)
 {
     private const int SecondCharacters = 19;
     private const int TimeCharacters = 29;
 
-    // In UTC, as 2026-01-31T12:00:00.123456789. Texts of one length are in the order of their times.
+    // In UTC, as 2026-01-31T12:00:00.123456789. Strings of equal length sort chronologically.
     private string _time = "";
     private int _taken;
 
-    // Entries of the present reading that were taken by an earlier one.
+    // Number of entries in the current read that an earlier read has already copied.
     private int _known;
 
-    /// <summary>What the engine is asked for: seconds since 1970.</summary>
+    /// <summary>The 'since' value for the engine, in seconds since 1970.</summary>
     public long Since => _time.Length == 0 ? 0 : SecondOf(_time).ToUnixTimeSeconds();
 
-    /// <summary>Continues where an earlier guard was.</summary>
+    /// <summary>Loads the position that an earlier guard saved.</summary>
     public LogPosition Load()
     {
         if (File.Exists(path) && File.ReadAllText(path).Split(' ') is [{ Length: SecondCharacters or TimeCharacters } time, var taken]
@@ -33,7 +32,7 @@ internal sealed class LogPosition(string path, TimeProvider clock)
             (_time, _taken) = (time, count);
         }
 
-        // A guard of version 0.2 took podman's local times for UTC.
+        // Guards of version 0.2 treated podman's local times as UTC.
         if (_time.Length == SecondCharacters && SecondOf(_time) > clock.GetUtcNow())
         {
             _time = Text(SecondOf(_time) - clock.LocalTimeZone.GetUtcOffset(clock.GetUtcNow()));
@@ -42,11 +41,11 @@ internal sealed class LogPosition(string path, TimeProvider clock)
         return this;
     }
 
-    /// <summary>The next entries come from the position on.</summary>
+    /// <summary>Called before each read, which restarts at the saved timestamp.</summary>
     public void Begin() => _known = _taken;
 
-    /// <summary>Counts an entry; false when it was taken before.</summary>
-    /// <param name="time">As RFC 3339, in any time zone.</param>
+    /// <summary>Counts an entry. Returns false if it has already been copied.</summary>
+    /// <param name="time">In RFC 3339 format, in any time zone.</param>
     public bool IsNew(ReadOnlySpan<byte> time)
     {
         var now = InUtc(Encoding.ASCII.GetString(time));
@@ -57,7 +56,7 @@ internal sealed class LogPosition(string path, TimeProvider clock)
             return false;
         }
 
-        // Docker repeats what it has sent when it begins another file. A time that is over comes again in truth only when the clock was set back.
+        // Docker repeats entries when it rotates its log file. An older timestamp is a new entry only if the clock was set back.
         if (order < 0 && time.Length > SecondCharacters + 1 && time[SecondCharacters] == '.' && SecondOf(_time) <= clock.GetUtcNow())
         {
             return false;
@@ -69,8 +68,8 @@ internal sealed class LogPosition(string path, TimeProvider clock)
     }
 
     /// <summary>
-    /// Notes the position for the next guard, as well as the disk allows: without it lines come twice. All positions have one length and replace each other
-    /// in one write, so that a guard that is killed here leaves a whole one.
+    /// Saves the position for the next guard, on a best-effort basis: without it, lines are duplicated. All positions have the
+    /// same length and are written with a single write, so a guard that is killed here leaves a complete one.
     /// </summary>
     public void Save()
     {
@@ -81,7 +80,7 @@ internal sealed class LogPosition(string path, TimeProvider clock)
         }
         catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
         {
-            // The disk is full. The next piece of output tries again.
+            // The disk is full. The next chunk of output retries.
         }
     }
 

@@ -5,18 +5,17 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Guard.Containers;
 
-/// <summary>What an engine is told of the network of a container.</summary>
+/// <summary>Adds the network settings to a container's create request.</summary>
 internal static class NetworkOrders
 {
-    /// <summary>The name under which containers of docker's desktop reach their machine; programs expect it elsewhere, too.</summary>
+    /// <summary>The name under which Docker Desktop containers reach the host. Programs expect it elsewhere too.</summary>
     private const string Machine = "host.docker.internal";
 
     private const string None = "none";
 
-    /// <param name="body">What is to be created.</param>
-    /// <param name="order">The order.</param>
-    /// <param name="network">Of the instance; null for the network of the node.</param>
-    /// <param name="name">Of that network. The containers of the parts are called like it, with the part behind.</param>
+    /// <param name="body">The create request.</param>
+    /// <param name="network">The instance's network, or null for the host network.</param>
+    /// <param name="name">The name of that network. The container of each part is named NAME-PART.</param>
     public static void Add(JsonObject body, GuardContainerOrder order, InstanceNetwork? network, string name)
     {
         var host = (JsonObject)body["HostConfig"]!;
@@ -34,9 +33,12 @@ internal static class NetworkOrders
         }
     }
 
-    /// <summary>A name for which the component has an address of its own leads there alone, as in compose: the first one in a container's list counts.</summary>
-    /// <param name="body">What is to be created, with the names of the parts.</param>
-    /// <param name="settings">What the component asks of the engine.</param>
+    /// <summary>
+    /// Removes generated host entries for names that the component maps itself, as compose does, because the first entry in a
+    /// container's hosts file wins.
+    /// </summary>
+    /// <param name="body">The create request, with the host entries of the parts.</param>
+    /// <param name="settings">The component's own engine settings.</param>
     public static void LeaveNames(JsonObject body, JsonObject settings)
     {
         if (settings["HostConfig"]?["ExtraHosts"] is JsonArray own && body["HostConfig"]!["ExtraHosts"] is JsonArray names)
@@ -69,7 +71,10 @@ internal static class NetworkOrders
         host["PortBindings"] = new JsonObject(ports.GroupBy(Inside).Select(port => KeyValuePair.Create(port.Key, (JsonNode?)new JsonArray([.. port.Select(Binding)]))));
     }
 
-    /// <summary>The same at each start: for half a minute others would go on sending to the network card of the container before, as docker knows and podman does not.</summary>
+    /// <summary>
+    /// Derives a stable MAC address. Otherwise other containers would keep sending to the previous container's MAC for half a
+    /// minute. Docker handles this itself, but podman does not.
+    /// </summary>
     private static string LinkOf(string address) => $"02:42:{string.Join(':', IPAddress.Parse(address).GetAddressBytes().Select(part => part.ToString("x2", CultureInfo.InvariantCulture)))}";
 
     private static string Inside(GuardPublished port) => string.Create(CultureInfo.InvariantCulture, $"{port.Inside}/{port.Protocol}");

@@ -3,20 +3,21 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Holding;
 
 /// <summary>
-/// All processes of an instance. One belongs to it by its mark, by its parent or by its session, and in a unit by the control group. No sign alone finds all: PostgreSQL overwrites
-/// its environment and gives each process a session, and a program that goes to the background has another parent.
+/// Finds all processes of an instance: by marker, by parent, by session and, for a unit, by control group. No single criterion
+/// finds all of them: PostgreSQL overwrites its environment and gives each process its own session, and a daemonized program has
+/// a different parent.
 /// </summary>
-/// <param name="runs">Main process and mark of each of its programs.</param>
-/// <param name="units">Those of them that are units, which have a control group of their own.</param>
+/// <param name="runs">The main pid and the marker of each run of the instance.</param>
+/// <param name="units">The main pids of the runs that are units, which have their own control group.</param>
 internal sealed class Family(IReadOnlyDictionary<int, string> runs, IReadOnlyList<int> units)
 {
     private readonly HashSet<string> _groups = [.. units.Select(ProcessTable.ControlGroupsOf).Where(groups => groups.Length > 0)];
     private readonly HashSet<string> _marks = [.. runs.Values];
 
-    // By process and start, since looking takes long where there are many.
+    // Cached by pid and start time, because the check is slow when there are many processes.
     private readonly Dictionary<(int Pid, long StartTicks), bool> _seen = [];
 
-    /// <summary>Those that there are now.</summary>
+    /// <summary>Returns the instance's current processes.</summary>
     public IReadOnlyDictionary<int, ProcessFacts> Find()
     {
         var all = ProcessTable.All().Where(process => process.Pid != Environment.ProcessId).ToDictionary(process => process.Pid, process => process.Facts);

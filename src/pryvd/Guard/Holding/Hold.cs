@@ -4,18 +4,21 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Holding;
 
 /// <summary>
-/// All processes of an instance stand still, by SIGSTOP, until they are let go or the time is over. This has a thread of its own, so that nothing else in the guard can delay the
-/// end. Their numbers are in a file before they are stopped: if the guard dies, a shell lets them go, and the next guard does so, too.
+/// Freezes all processes of an instance with SIGSTOP until they are thawed or the timeout expires. It runs on its own thread, so
+/// that nothing else in the guard can delay the thaw. The pids are written to a file first: if the guard dies, a helper shell
+/// thaws them, and so does the next guard.
 /// </summary>
-/// <param name="family">The processes.</param>
-/// <param name="file">For their numbers.</param>
-/// <param name="longestMs">From when the first one stands still.</param>
+/// <param name="file">The file for the pids.</param>
+/// <param name="longestMs">Timeout, measured from when the first process is stopped.</param>
 internal sealed class Hold(Family family, string file, int longestMs)
 {
     private const string Script = "while read -r l; do :; done; while read -r p; do kill -s CONT \"$p\"; done <\"$1\"";
     private const int LookMs = 1;
 
-    /// <summary>A process that waits for its disk this long may instead wait for one that it has just started (vfork), and that stands still already.</summary>
+    /// <summary>
+    /// A process that has not stopped after this many polls may be waiting not for the disk but for a child that it has just
+    /// started with vfork and that is already stopped.
+    /// </summary>
     private const int LooksBeforeRelease = 20;
 
     private readonly ManualResetEventSlim _end = new();
@@ -23,26 +26,26 @@ internal sealed class Hold(Family family, string file, int longestMs)
     private long _beganBootMs;
     private string? _broken;
 
-    /// <summary>Why the processes went on, or may have, before they were let go; empty when they did not.</summary>
+    /// <summary>Why the processes resumed, or may have resumed, before the caller thawed them. Empty if they did not.</summary>
     public string Broken => Volatile.Read(ref _broken) ?? "";
 
     public int Processes => _stopped.Count;
 
-    /// <summary>Since the first one stood still.</summary>
+    /// <summary>Time from stopping the first process to the thaw.</summary>
     public int HeldMs { get; private set; }
 
     private int LeftMs => _beganBootMs == 0 ? longestMs : (int)Math.Max(0, _beganBootMs + longestMs - BootClock.NowMs());
 
-    /// <summary>Lets them go. Callable from any thread.</summary>
-    /// <param name="broken">Why, if nobody has asked for it.</param>
+    /// <summary>Thaws the processes. Callable from any thread.</summary>
+    /// <param name="broken">The reason, if the caller did not request the thaw.</param>
     public void End(string? broken = null)
     {
         Interlocked.CompareExchange(ref _broken, broken, null);
         _end.Set();
     }
 
-    /// <summary>Returns when they go on, also after a failure.</summary>
-    /// <param name="held">Called when all stand still.</param>
+    /// <summary>Freezes the processes and returns when they have been thawed, even after a failure.</summary>
+    /// <param name="held">Called when all processes are stopped.</param>
     public void Run(Action held)
     {
         LastWill? will = null;
@@ -55,12 +58,12 @@ internal sealed class Hold(Family family, string file, int longestMs)
                 held();
                 if (!_end.Wait(LeftMs))
                 {
-                    End($"they stood still for {longestMs} ms, which is the longest");
+                    End($"the pause reached its limit of {longestMs} ms");
                 }
             }
             else
             {
-                End($"not all of their processes stood still within {longestMs} ms; some wait for the disk");
+                End($"not all processes could be paused within {longestMs} ms; some are waiting for the disk");
             }
         }
         finally
@@ -70,7 +73,7 @@ internal sealed class Hold(Family family, string file, int longestMs)
         }
     }
 
-    /// <summary>Lets those go on that an earlier guard held.</summary>
+    /// <summary>Thaws processes that a previous guard left frozen.</summary>
     public static void LetFormerGo(IEnumerable<string> files)
     {
         foreach (var file in files)
@@ -84,10 +87,11 @@ internal sealed class Hold(Family family, string file, int longestMs)
         }
     }
 
-    /// <returns>Whether nothing of the instance moves any more.</returns>
+    /// <returns>Whether all processes of the instance are stopped.</returns>
     private bool StopAll()
     {
-        // A process that stands still starts no other one. So all are found when those that are known stand still, and a look finds no more.
+        // A stopped process cannot fork. So the set is complete once all known processes are stopped and a new scan finds no
+        // others.
         for (var areStill = true; !_end.IsSet && LeftMs > 0;)
         {
             var found = family.Find();
@@ -115,7 +119,7 @@ internal sealed class Hold(Family family, string file, int longestMs)
         }
     }
 
-    /// <returns>Whether all that were stopped stand still.</returns>
+    /// <returns>Whether all signalled processes have stopped.</returns>
     private bool AwaitStill(IReadOnlyDictionary<int, ProcessFacts> found)
     {
         var moving = _stopped.ToList();

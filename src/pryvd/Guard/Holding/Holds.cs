@@ -4,40 +4,42 @@ using Pryvd.Guard.Serving;
 
 namespace Pryvd.Guard.Holding;
 
-/// <summary>Lets instances stand still for a moment, while somebody copies their files (invariant 13). Only the guard's main thread uses this.</summary>
+/// <summary>
+/// Freezes instances briefly while a caller copies their files (invariant 13). Used only by the guard's main thread.
+/// </summary>
 internal sealed class Holds(GuardFolder folder, Runs runs, Inbox inbox, GuardLog log)
 {
     private const int Most = 16;
     private const int LongestMs = 60_000;
     private const int StackBytes = 256 << 10;
 
-    /// <summary>To find the processes, before the first one is stopped.</summary>
+    /// <summary>Time allowed for finding the processes, before the first one is stopped.</summary>
     private const int SearchMs = 1_000;
 
     private readonly List<Held> _all = [];
 
-    /// <summary>Sends a late answer to a request.</summary>
+    /// <summary>Sends a deferred reply to a request.</summary>
     public Action<GuardCaller, GuardReply> Answer { get; set; } = (_, _) => { };
 
-    /// <summary>It is answered when all processes stand still.</summary>
-    /// <exception cref="GuardException">The instance cannot be held now.</exception>
+    /// <summary>The reply is sent when all processes are stopped.</summary>
+    /// <exception cref="GuardException">The instance cannot be frozen now.</exception>
     public void Begin(GuardHold order, GuardCaller caller, ulong id)
     {
         var key = new RunKey(order.Component, order.Ordinal, 0);
         if (!key.IsSound || order.LongestMs is <= 0 or > LongestMs)
         {
-            throw new GuardException($"An instance stands still for 1 to {LongestMs} ms, not for {order.LongestMs} ms.");
+            throw new GuardException($"An instance can be paused for 1 to {LongestMs} ms, not for {order.LongestMs} ms.");
         }
 
         if (_all.Count(held => !held.IsOver) >= Most || _all.Any(held => held.Instance == key && !held.IsOver))
         {
-            throw new GuardBusyException($"{key.Instance} is held by somebody else just now, or too many others are.");
+            throw new GuardBusyException($"{key.Instance} is already paused by another request, or too many instances are paused.");
         }
 
         var alive = runs.Alive.Where(run => run.Key.Instance.Whole == key.Instance).ToList();
         if (alive.Any(run => run.Record.Run.Pid == 0))
         {
-            throw new GuardBusyException($"{key.Instance} is just being started.");
+            throw new GuardBusyException($"{key.Instance} is currently starting.");
         }
 
         var living = alive.Where(run => run.Process is not null).ToList();
@@ -48,25 +50,25 @@ internal sealed class Holds(GuardFolder folder, Runs runs, Inbox inbox, GuardLog
         new Thread(() => Run(held), StackBytes) { Name = $"hold {key.Instance}", IsBackground = true }.Start();
     }
 
-    /// <summary>It is answered when they go on.</summary>
+    /// <summary>The reply is sent when the processes have resumed.</summary>
     public void LetGo(GuardCaller caller, ulong request, ulong id)
     {
-        var held = _all.Find(held => held.Caller == caller && held.Id == request) ?? throw new GuardException("Nothing is held for this request.");
+        var held = _all.Find(held => held.Caller == caller && held.Id == request) ?? throw new GuardException("Nothing is paused for this request.");
         held.LetGoId = id;
         held.Hold.End();
         Finish(held);
     }
 
-    /// <summary>Lets an instance go with which something else happens now.</summary>
+    /// <summary>Thaws an instance early, because another operation needs it.</summary>
     public void Break(string component, int ordinal, string reason) =>
         _all.Where(held => held.Instance.Component == component && held.Instance.Ordinal == ordinal).ToList().ForEach(held => held.Hold.End(reason));
 
-    /// <summary>Lets go what a caller held that is gone, or all.</summary>
+    /// <summary>Thaws the instances that a disconnected caller froze, or all if the caller is null.</summary>
     public void EndAll(GuardCaller? caller = null)
     {
         foreach (var held in _all.Where(held => caller is null || held.Caller == caller).ToList())
         {
-            held.Hold.End("nobody waited for the end any more");
+            held.Hold.End("the caller is gone");
             held.LetGoId ??= 0;
             Finish(held);
         }
@@ -96,13 +98,13 @@ internal sealed class Holds(GuardFolder folder, Runs runs, Inbox inbox, GuardLog
         held.IsOver = true;
         if (!wasHeld)
         {
-            // Nobody can let go what was never held.
+            // No thaw request will come, because the freeze failed.
             held.LetGoId ??= 0;
-            Answer(held.Caller, new GuardReply { Id = held.Id, Refusal = new GuardRefusal { Message = $"{held.Instance.Instance} could not be held: {held.Hold.Broken}." } });
+            Answer(held.Caller, new GuardReply { Id = held.Id, Refusal = new GuardRefusal { Message = $"{held.Instance.Instance} could not be paused: {held.Hold.Broken}." } });
         }
 
         held.Runs.ForEach(run => run.Record.Run.HeldUntilBootMs = BootClock.NowMs());
-        log.Say($"{held.Instance.Instance}: {held.Hold.Processes} processes stood still for {held.Hold.HeldMs} ms{(held.Hold.Broken.Length > 0 ? $"; {held.Hold.Broken}" : "")}");
+        log.Say($"{held.Instance.Instance}: {held.Hold.Processes} processes were paused for {held.Hold.HeldMs} ms{(held.Hold.Broken.Length > 0 ? $"; {held.Hold.Broken}" : "")}");
         Finish(held);
     }
 
@@ -129,10 +131,10 @@ internal sealed class Holds(GuardFolder folder, Runs runs, Inbox inbox, GuardLog
 
         public Hold Hold => hold;
 
-        /// <summary>Whether its processes go on.</summary>
+        /// <summary>Whether the processes have resumed.</summary>
         public bool IsOver { get; set; }
 
-        /// <summary>The request that let them go; 0 when nobody waits for the answer.</summary>
+        /// <summary>Id of the thaw request, or 0 if no caller waits for a reply.</summary>
         public ulong? LetGoId { get; set; }
     }
 }

@@ -1,6 +1,6 @@
 namespace Pryvd.Guard.Native;
 
-/// <summary>CLOCK_BOOTTIME: it counts while the machine is suspended, too, and nobody can set it.</summary>
+/// <summary>CLOCK_BOOTTIME, which keeps counting while the machine is suspended and cannot be set.</summary>
 internal static class BootClock
 {
     public const int Number = 7;

@@ -7,7 +7,7 @@ internal static class FirstWords
 {
     private const int Most = 4096;
 
-    /// <summary>The first line, or what has arrived when the time is over or the pipe ends.</summary>
+    /// <summary>Returns the first line, or whatever has arrived when the timeout expires or the pipe closes.</summary>
     public static string Read(int pipe, int patienceMs)
     {
         var text = new byte[Most];

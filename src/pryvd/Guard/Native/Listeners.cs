@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Pryvd.Guard.Native;
 
-/// <summary>Which processes listen on the TCP ports of this machine.</summary>
+/// <summary>Finds the processes that listen on this machine's TCP ports.</summary>
 internal static class Listeners
 {
     private const int LocalAt = 1;
@@ -11,12 +11,12 @@ internal static class Listeners
     private const string Listening = "0A";
     private static readonly string[] _tables = ["/proc/net/tcp", "/proc/net/tcp6"];
 
-    /// <summary>Whether anybody listens on the port. Everybody may know that, but not who it is.</summary>
+    /// <summary>Whether any process listens on the port. Unlike finding that process, this needs no privileges.</summary>
     public static bool IsTaken(int port) => SocketsOf(port).Count > 0;
 
     /// <summary>
-    /// Finds the process that has listened on the port since before this tick. Null when nobody listens, or when a process that started later listens
-    /// too: then the port is the instance's own, whichever of its processes has it.
+    /// Finds a process that listens on the port and started before the given time. Returns null if nothing listens, or if a
+    /// process that started later listens too, in which case the port is the instance's own.
     /// </summary>
     /// <param name="ticks">Start time as in <see cref="ProcessFacts"/>.</param>
     public static int? Before(int port, long ticks)
@@ -49,7 +49,7 @@ internal static class Listeners
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The process has ended or may not be inspected, so it is not known to be the one.
+            // The process has exited or may not be inspected, so it cannot be identified as the listener.
             return false;
         }
     }

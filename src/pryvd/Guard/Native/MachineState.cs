@@ -9,13 +9,13 @@ internal static class MachineState
     private static readonly string[] _programs = ["/usr/bin/systemctl", "/bin/systemctl"];
 
     /// <summary>
-    /// True when systemd is on its way to poweroff, halt, reboot or kexec, or when this is the first process of a container, which ends with it.
-    /// False when this cannot be found out.
+    /// True if systemd is powering off, halting, rebooting or running kexec, or if this is PID 1 of a container, which ends with
+    /// it. False if this cannot be determined.
     /// </summary>
     public static bool IsEnding() => Environment.ProcessId == FirstProcess
         || (Directory.Exists(Systemd) && _programs.FirstOrDefault(File.Exists) is { } program && Ask(program) == "stopping");
 
-    // Uses systemctl, which reaches systemd without the machine's bus.
+    // Uses systemctl, which can reach systemd without the system bus.
     private static string Ask(string program)
     {
         var ends = new int[2];

@@ -1,6 +1,8 @@
 namespace Pryvd.Guard.Native;
 
-/// <summary>The guard may be protected when memory runs out. The programs that it starts must not be.</summary>
+/// <summary>
+/// The guard may be protected from the OOM killer. The processes that it starts must not inherit that protection.
+/// </summary>
 internal static class MemoryPriority
 {
     public static void GiveBack(int pid)
@@ -11,7 +13,7 @@ internal static class MemoryPriority
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The process has ended or belongs to another user; then the machine's default stays.
+            // The process has exited or belongs to another user, so its score is left unchanged.
         }
     }
 }

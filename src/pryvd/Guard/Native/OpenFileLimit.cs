@@ -1,8 +1,8 @@
 namespace Pryvd.Guard.Native;
 
 /// <summary>
-/// The soft limit of open files that a login has. .NET raises its own to the hard limit. Programs that inherit that one fail in select(), or close a
-/// million descriptors when they start. A program that needs more can raise it itself.
+/// Gives child processes the soft open-file limit of a normal login. .NET raises its own to the hard limit, and programs that
+/// inherit that fail in select() or close a million descriptors at startup. A program that needs more can raise the limit itself.
 /// </summary>
 internal static class OpenFileLimit
 {
@@ -11,8 +11,8 @@ internal static class OpenFileLimit
     private static readonly string[] _setters = ["/usr/bin/prlimit", "/bin/prlimit"];
 
     /// <summary>
-    /// For a short command that has just begun. Another program before it would double what a check costs. On a busy machine the command may begin with
-    /// the guard's own limit, which matters to few.
+    /// Lowers the limit of a short command that has just started. A wrapper process would double the cost of a check. On a busy
+    /// machine the command may briefly run with the guard's limit, which rarely matters.
     /// </summary>
     public static void GiveTo(int command)
     {
@@ -23,8 +23,8 @@ internal static class OpenFileLimit
     }
 
     /// <summary>
-    /// Before the program of an instance: prlimit (util-linux) sets the limit of its own process and then becomes the program. posix_spawn cannot set limits, and those
-    /// of the guard belong to all its threads. Without prlimit the program gets the guard's own limit.
+    /// The command prefix for an instance: prlimit (util-linux) sets its own limit and then execs the program. posix_spawn cannot
+    /// set limits, and the guard's limits apply to all its threads. Without prlimit, the program inherits the guard's limit.
     /// </summary>
     public static IReadOnlyList<string> AsAtLogin { get; } = _setters.FirstOrDefault(File.Exists) is { } setter && Sys.GetLimits(Files, out var own) == 0
         ? [setter, $"--nofile={Math.Min(AtLogin, own.Hard)}:"]

@@ -10,7 +10,7 @@ internal static class PosixSignals
     public const int StandStill = 19;
     public const int Highest = 64;
 
-    // The first two belong to the threads of the C library.
+    // Real-time signals 32 and 33 are reserved for the C library's threads.
     private const int FirstRealTime = 34;
     private const string RealTime = "RTMIN+";
 
@@ -20,7 +20,7 @@ internal static class PosixSignals
         "CHLD", "CONT", "STOP", "TSTP", "TTIN", "TTOU", "URG", "XCPU", "XFSZ", "VTALRM", "PROF", "WINCH", "IO", "PWR", "SYS",
     ];
 
-    /// <summary>The number of SIGTERM, TERM or 15; 0 if it is no signal.</summary>
+    /// <summary>Parses a signal given as SIGTERM, TERM or 15. Returns 0 if it is not a valid signal.</summary>
     public static int NumberOf(string signal)
     {
         if (int.TryParse(signal, out var number))
@@ -38,5 +38,13 @@ internal static class PosixSignals
     }
 
     /// <summary>SIGTERM for 15; the number itself for one without a name.</summary>
-    public static string NameOf(int signal) => signal > 0 && signal < _names.Length ? "SIG" + _names[signal] : signal > FirstRealTime ? $"SIG{RealTime}{signal - FirstRealTime}" : $"{signal}";
+    public static string NameOf(int signal)
+    {
+        if (signal > 0 && signal < _names.Length)
+        {
+            return "SIG" + _names[signal];
+        }
+
+        return signal > FirstRealTime ? $"SIG{RealTime}{signal - FirstRealTime}" : $"{signal}";
+    }
 }

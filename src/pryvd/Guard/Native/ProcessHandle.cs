@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace Pryvd.Guard.Native;
 
-/// <summary>A process held by a pidfd. The descriptor becomes readable when the process ends, and never refers to another process.</summary>
+/// <summary>
+/// A pidfd for a process. The descriptor becomes readable when the process exits, and never refers to another process.
+/// </summary>
 internal sealed class ProcessHandle : IDisposable
 {
     private const nint OpenNumber = 434;
@@ -26,24 +28,30 @@ internal sealed class ProcessHandle : IDisposable
     public static ProcessHandle? Open(int pid)
     {
         var descriptor = (int)Sys.Call(OpenNumber, pid, 0);
-        return descriptor >= 0
-            ? new ProcessHandle(pid, descriptor)
-            : Marshal.GetLastPInvokeError() == Sys.NoProcess
-                ? null
-                : throw new GuardException($"Process {pid} cannot be watched: {Sys.LastError()}. A kernel from 5.3 on is needed (pidfd_open).");
+        if (descriptor >= 0)
+        {
+            return new ProcessHandle(pid, descriptor);
+        }
+
+        if (Marshal.GetLastPInvokeError() == Sys.NoProcess)
+        {
+            return null;
+        }
+
+        throw new GuardException($"Process {pid} cannot be monitored: {Sys.LastError()}. Linux 5.3 or later is required (pidfd_open).");
     }
 
-    /// <summary>Whether it ended within the time.</summary>
+    /// <summary>Returns whether the process exited within the timeout.</summary>
     public bool EndsWithin(int milliseconds)
     {
         Sys.PollItem[] items = [new() { Descriptor = Descriptor, Wanted = Sys.Readable }];
         return Sys.PollThrough(items, milliseconds) > 0;
     }
 
-    /// <summary>Reads how a child ended and leaves it a zombie, so that its pid is not reused.</summary>
+    /// <summary>Reads a child's exit status without reaping it, so that its pid is not reused.</summary>
     public (int? ExitCode, int Signal)? PeekEnd() => Wait(Ended | NoHang | LeaveIt);
 
-    /// <summary>Reaps a child that ended.</summary>
+    /// <summary>Reaps a child that has exited.</summary>
     public void Reap() => Wait(Ended | NoHang);
 
     public void Dispose()

@@ -3,7 +3,9 @@ using System.Text;
 
 namespace Pryvd.Guard.Native;
 
-/// <summary>Facts about processes from /proc. A pid is reused; a pid together with its start time identifies one process.</summary>
+/// <summary>
+/// Reads process information from /proc. Pids are reused, so only a pid together with its start time identifies a process.
+/// </summary>
 internal static class ProcessTable
 {
     private const int EnvironmentLimit = 4 << 20;
@@ -23,10 +25,14 @@ internal static class ProcessTable
         }
     }
 
-    /// <summary>All processes whose first environment holds one of these NAME=VALUE lines, with the line.</summary>
+    /// <summary>
+    /// Returns all processes whose initial environment contains one of these NAME=VALUE entries, with the entry.
+    /// </summary>
     public static IEnumerable<(int Pid, string Line)> WithVariable(string name, IReadOnlySet<string> lines) => WithVariable(name, lines.Contains);
 
-    /// <summary>All living processes whose initial environment has a wanted value of this variable, with that line.</summary>
+    /// <summary>
+    /// Returns all live processes whose initial environment has a matching entry for this variable, with the entry.
+    /// </summary>
     public static IEnumerable<(int Pid, string Line)> WithVariable(string name, Func<string, bool> isWanted)
     {
         var prefix = Encoding.UTF8.GetBytes(name + "=");
@@ -50,7 +56,7 @@ internal static class ProcessTable
         }
     }
 
-    /// <summary>All living processes.</summary>
+    /// <summary>Returns all live processes.</summary>
     public static IEnumerable<(int Pid, ProcessFacts Facts)> All()
     {
         foreach (var pid in Pids())
@@ -62,7 +68,7 @@ internal static class ProcessTable
         }
     }
 
-    /// <summary>The program that a process runs now; null when it cannot be seen.</summary>
+    /// <summary>Returns the executable that the process currently runs, or null if it cannot be read.</summary>
     public static string? ProgramOf(int pid)
     {
         try
@@ -75,7 +81,10 @@ internal static class ProcessTable
         }
     }
 
-    /// <summary>Whether all threads of a process stand still, by SIGSTOP or a debugger, or there is none any more. One that waits for its disk goes on until it has the answer.</summary>
+    /// <summary>
+    /// Whether all threads of the process are stopped, by SIGSTOP or a debugger, or have exited. A thread that waits for the disk
+    /// stops only when its I/O completes.
+    /// </summary>
     public static bool StandsStill(int pid)
     {
         try
@@ -101,7 +110,7 @@ internal static class ProcessTable
         }
     }
 
-    /// <summary>The control groups of a process, as the kernel lists them; empty when they cannot be seen.</summary>
+    /// <summary>Returns the content of /proc/PID/cgroup, or an empty string if it cannot be read.</summary>
     public static string ControlGroupsOf(int pid)
     {
         try
@@ -114,7 +123,10 @@ internal static class ProcessTable
         }
     }
 
-    /// <summary>Whether a process is there that neither handles nor ignores the signal. SIGKILL and SIGSTOP cannot be handled, and nobody waits for that.</summary>
+    /// <summary>
+    /// Whether the process exists and neither handles nor ignores the signal. False for SIGKILL and SIGSTOP, because there is no
+    /// handler to wait for.
+    /// </summary>
     public static bool EndsBy(int pid, int signal)
     {
         const int stop = 19;
@@ -132,7 +144,7 @@ internal static class ProcessTable
 
     private static ProcessFacts? Parse(string stat)
     {
-        // The program's name is in brackets and may contain any character.
+        // The command name is in parentheses and may contain any character.
         var fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
         return fields[0] is "Z" or "X"
             ? null
@@ -143,7 +155,7 @@ internal static class ProcessTable
                 long.Parse(fields[19], CultureInfo.InvariantCulture));
     }
 
-    /// <summary>The line NAME=VALUE of the environment that a process was started with; null when it has none.</summary>
+    /// <summary>Returns the NAME=VALUE entry from the initial environment of the process, or null if there is none.</summary>
     public static string? VariableOf(int pid, string name) => VariableOf(pid, Encoding.UTF8.GetBytes(name + "="));
 
     private static string? VariableOf(int pid, byte[] prefix)
@@ -185,9 +197,8 @@ internal static class ProcessTable
     }
 }
 
-/// <summary>A living process.</summary>
-/// <param name="Parent">Its parent, or who took it on.</param>
-/// <param name="Group">Process group.</param>
-/// <param name="Session">Session.</param>
-/// <param name="StartTicks">Clock ticks from the machine's boot to its start.</param>
+/// <summary>Fields from /proc/PID/stat of a live process.</summary>
+/// <param name="Parent">The current parent, which may have adopted the process.</param>
+/// <param name="Group">The process group.</param>
+/// <param name="StartTicks">Start time in clock ticks since boot.</param>
 internal sealed record ProcessFacts(int Parent, int Group, int Session, long StartTicks);

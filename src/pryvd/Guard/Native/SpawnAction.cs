@@ -2,12 +2,12 @@ using System.Runtime.InteropServices;
 
 namespace Pryvd.Guard.Native;
 
-/// <summary>posix_spawn: its attributes and what it does with file descriptors, freed when disposed.</summary>
+/// <summary>Wraps posix_spawn with its attributes and file actions, which are freed on dispose.</summary>
 internal sealed class SpawnAction : IDisposable
 {
     private const string Library = "libc";
 
-    // Larger than these records are in any C library (glibc: 336 and 80 bytes; a set of signals: 128).
+    // Larger than these structs are in any C library (glibc: 336 and 80 bytes; a signal set: 128).
     private const int RecordBytes = 512;
     private const short DefaultSignals = 0x04;
     private const short SignalMask = 0x08;
@@ -28,7 +28,7 @@ internal sealed class SpawnAction : IDisposable
         CloseOthers();
     }
 
-    /// <summary>The pid of the new process, or the error of its exec.</summary>
+    /// <summary>Starts the process. Returns 0 on success, otherwise the error number.</summary>
     public int Spawn(string program, NativeStrings arguments, NativeStrings environment, out int pid) =>
         Spawn(out pid, program, _files, _attributes, arguments.Pointer, environment.Pointer);
 
@@ -59,7 +59,8 @@ internal sealed class SpawnAction : IDisposable
         Require(SetFlags(_attributes, DefaultSignals | SignalMask | NewSession));
     }
 
-    // All files of the guard are close-on-exec; this is for those that it inherited itself. C libraries before glibc 2.34 lack it.
+    // The guard's own files are close-on-exec; this closes those that the guard inherited. The function is missing before glibc
+    // 2.34.
     private void CloseOthers()
     {
         try

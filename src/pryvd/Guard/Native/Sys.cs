@@ -4,8 +4,8 @@ using System.Runtime.Versioning;
 namespace Pryvd.Guard.Native;
 
 /// <summary>
-/// The calls of the C library that the guard is made of. Each returns -1 on failure and leaves the reason in
-/// <see cref="Marshal.GetLastPInvokeError"/>. All file descriptors are opened close-on-exec, so that no child has them.
+/// The libc functions that the guard uses. Each returns -1 on failure and sets <see cref="Marshal.GetLastPInvokeError"/>. All
+/// file descriptors are opened close-on-exec, so that children do not inherit them.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal static class Sys
@@ -65,7 +65,7 @@ internal static class Sys
     [DllImport(Library, EntryPoint = "prlimit", SetLastError = true)]
     public static extern int SetLimitsOf(int process, int resource, in Limits limits, nint old);
 
-    /// <summary>Whether the guard's user may use a file so (1: run it).</summary>
+    /// <summary>Checks whether the guard's user may access the file in this mode (1: execute).</summary>
     [DllImport(Library, EntryPoint = "access", SetLastError = true)]
     public static extern int Access([MarshalAs(UnmanagedType.LPUTF8Str)] string path, int mode);
 
@@ -139,11 +139,14 @@ internal static class Sys
     [DllImport(Library, EntryPoint = "geteuid")]
     public static extern uint EffectiveUser();
 
-    /// <summary>The record of a user (struct passwd), or zero. Not for two threads at once: <see cref="SystemUser.Find"/> sees to that.</summary>
+    /// <summary>
+    /// Returns a pointer to the user's struct passwd, or zero. Not thread-safe: <see cref="SystemUser.Find"/> serializes the
+    /// calls.
+    /// </summary>
     [DllImport(Library, EntryPoint = "getpwnam", SetLastError = true)]
     public static extern nint FindUser([MarshalAs(UnmanagedType.LPUTF8Str)] string name);
 
-    /// <summary>The same by number.</summary>
+    /// <summary>Looks up a user by uid. Not thread-safe either.</summary>
     [DllImport(Library, EntryPoint = "getpwuid", SetLastError = true)]
     public static extern nint FindUser(uint number);
 
@@ -168,7 +171,7 @@ internal static class Sys
     [DllImport(Library, EntryPoint = "send", SetLastError = true)]
     public static extern nint Send(int socket, in byte buffer, nint count, int flags);
 
-    /// <summary>Waits for the full time even when signals interrupt it, as the end of any child does.</summary>
+    /// <summary>Polls for the full timeout, retrying when a signal such as SIGCHLD interrupts the call.</summary>
     public static int PollThrough(PollItem[] items, int timeoutMs)
     {
         var deadline = BootClock.NowMs() + timeoutMs;

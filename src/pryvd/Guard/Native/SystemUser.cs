@@ -9,7 +9,7 @@ internal sealed record SystemUser(string Name, uint Uid, uint Gid)
     private const int UidAt = 16;
     private const int GidAt = 20;
 
-    // The C library has one record for all threads.
+    // The C library returns one static buffer for all threads.
     private static readonly Lock Finding = new();
 
     /// <summary>Finds a user by name, or by number if no user has that name. Null when there is none.</summary>

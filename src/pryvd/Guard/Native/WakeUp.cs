@@ -1,6 +1,6 @@
 namespace Pryvd.Guard.Native;
 
-/// <summary>Ends the poll of another thread (an eventfd).</summary>
+/// <summary>An eventfd that wakes up another thread's poll.</summary>
 internal sealed class WakeUp : IDisposable
 {
     private static readonly byte[] _one = BitConverter.GetBytes(1UL);
@@ -8,7 +8,7 @@ internal sealed class WakeUp : IDisposable
 
     public int Descriptor { get; } = Sys.EventCounter(0, Sys.CloseOnExec | Sys.NonBlocking) is var counter and >= 0
         ? counter
-        : throw new GuardException($"An eventfd could not be made: {Sys.LastError()}.");
+        : throw new GuardException($"An eventfd could not be created: {Sys.LastError()}.");
 
     public void Ring() => _ = Sys.Write(Descriptor, _one, _one.Length);
 

@@ -8,14 +8,15 @@ using Pryvd.Hosting;
 namespace Pryvd.Guard.Output;
 
 /// <summary>
-/// The output of one instance on disk, rotated by size. A line reads <c>2026-01-31T12:00:00.000Z stdout TEXT</c>. Lines that a full disk refuses are
-/// counted, and the count is written as soon as possible. The instance itself never waits for the disk.
+/// The output of one instance on disk, rotated by size. A line reads <c>2026-01-31T12:00:00.000Z stdout TEXT</c>. Lines that
+/// cannot be written because the disk is full are counted, and the count is written as soon as possible. The instance itself
+/// never waits for the disk.
 /// </summary>
 internal sealed class InstanceLog(string folder, long fileBytes, int files) : IDisposable
 {
     public const string OwnStream = "pryvd";
 
-    /// <summary>Stands before the output of each run but the first.</summary>
+    /// <summary>Written before the output of each run except the first.</summary>
     public const string StartsAgain = "starts again";
 
     public const string TimeFormat = "yyyy-MM-ddTHH:mm:ss.fffZ";
@@ -36,7 +37,7 @@ internal sealed class InstanceLog(string folder, long fileBytes, int files) : ID
     /// <summary>How many runs write here.</summary>
     public int Writers { get; set; }
 
-    /// <summary>Whether lines were lost and the log does not say so yet.</summary>
+    /// <summary>Whether lines were lost and the loss has not been logged yet.</summary>
     public bool OwesWord => _lost > 0;
 
     public void Add(string stream, ReadOnlySpan<byte> text, DateTimeOffset now)
@@ -52,7 +53,9 @@ internal sealed class InstanceLog(string folder, long fileBytes, int files) : ID
         _pendingLines++;
     }
 
-    /// <summary>A mark between two runs, so that nobody takes the words of the former for those of the next.</summary>
+    /// <summary>
+    /// Writes a separator between two runs, so that the output of the previous run is not mistaken for that of the new one.
+    /// </summary>
     public void Begin(DateTimeOffset now)
     {
         if (IsOpen() && (_size > 0 || LogFolder.Older(folder).Count > 0))
@@ -62,7 +65,7 @@ internal sealed class InstanceLog(string folder, long fileBytes, int files) : ID
         }
     }
 
-    /// <summary>Writes what was added, all of it or nothing.</summary>
+    /// <summary>Writes the pending lines, either all or none.</summary>
     public void Flush(DateTimeOffset now)
     {
         if (_lost > 0 && !TryOweNothing(now))
@@ -156,7 +159,7 @@ internal sealed class InstanceLog(string folder, long fileBytes, int files) : ID
         return _file >= 0;
     }
 
-    /// <summary>Somebody made room. What is written to a file without a name is lost.</summary>
+    /// <summary>Whether the file was deleted, for example to free space. Anything written to it would be lost.</summary>
     private bool IsDeleted()
     {
         using var file = new SafeFileHandle(_file, ownsHandle: false);

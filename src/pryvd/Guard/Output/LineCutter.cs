@@ -1,6 +1,8 @@
 namespace Pryvd.Guard.Output;
 
-/// <summary>Cuts a stream of bytes into lines of bounded length, in whatever pieces it arrives. A longer line continues in the next one.</summary>
+/// <summary>
+/// Splits a byte stream into lines of limited length, regardless of how it is chunked. A longer line is continued as a new line.
+/// </summary>
 internal sealed class LineCutter(int mostBytes = LineCutter.MostBytes)
 {
     /// <summary>Longer than most records in structured logs, which tools read line by line.</summary>
@@ -21,7 +23,7 @@ internal sealed class LineCutter(int mostBytes = LineCutter.MostBytes)
         Keep(piece, line);
     }
 
-    /// <summary>Ends the stream; the rest of it is a line too.</summary>
+    /// <summary>Ends the stream and emits any remaining bytes as a line.</summary>
     public void End(Action<ReadOnlySpan<byte>> line)
     {
         if (_length > 0)
@@ -71,7 +73,13 @@ internal sealed class LineCutter(int mostBytes = LineCutter.MostBytes)
         {
             if ((text[last] & 0b1100_0000) != 0b1000_0000)
             {
-                var bytes = text[last] >= 0b1111_0000 ? 4 : text[last] >= 0b1110_0000 ? 3 : text[last] >= 0b1100_0000 ? 2 : 1;
+                var bytes = text[last] switch
+                {
+                    >= 0b1111_0000 => 4,
+                    >= 0b1110_0000 => 3,
+                    >= 0b1100_0000 => 2,
+                    _ => 1,
+                };
                 return last > 0 && last + bytes > text.Length ? last : text.Length;
             }
         }

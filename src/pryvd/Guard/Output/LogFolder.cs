@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Pryvd.Guard.Output;
 
-/// <summary>The files of an instance's output: current.log, which is written, and older ones, numbered in the order of their making.</summary>
+/// <summary>
+/// The log files of an instance: current.log, which is being written, and rotated files, numbered in order of creation.
+/// </summary>
 internal static class LogFolder
 {
     public const string CurrentName = "current.log";
@@ -13,7 +15,7 @@ internal static class LogFolder
     public static string OlderOf(string folder, long number) =>
         Path.Combine(folder, number.ToString("D8", CultureInfo.InvariantCulture) + Ending);
 
-    /// <summary>The older ones, the oldest first.</summary>
+    /// <summary>Returns the rotated files, oldest first.</summary>
     public static IReadOnlyList<(long Number, string Path)> Older(string folder) =>
         !Directory.Exists(folder) ? [] :
         [.. Directory.EnumerateFiles(folder, "*" + Ending)

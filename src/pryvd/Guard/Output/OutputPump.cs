@@ -3,8 +3,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Output;
 
 /// <summary>
-/// Copies the output of all runs from their pipes to their logs, on a thread of its own. A slow disk delays only output, not the fence and not the
-/// daemon's calls. Each pipe gives one buffer per turn.
+/// Copies the output of all runs from their pipes to their logs, on its own thread. A slow disk therefore delays only output, not
+/// the fence or the daemon's calls. At most one buffer is read from each pipe per round.
 /// </summary>
 internal sealed class OutputPump : IDisposable
 {
@@ -30,7 +30,7 @@ internal sealed class OutputPump : IDisposable
         _thread.Start();
     }
 
-    /// <summary>A new run begins whose output follows.</summary>
+    /// <summary>Marks the start of a new run in the log.</summary>
     public void Begin(LogPlace place) => Order(() =>
     {
         var log = LogOf(place);
@@ -63,13 +63,15 @@ internal sealed class OutputPump : IDisposable
         _items = [];
     });
 
-    /// <summary>Opens a log for lines that come another way than through pipes.</summary>
+    /// <summary>Opens a log for lines that do not come through pipes, such as container output.</summary>
     public void Open(LogPlace place) => Order(() => LogOf(place).Writers++);
 
-    /// <summary>Writes such lines. Returns when the log has them, so that their reader goes no faster than the disk.</summary>
-    /// <param name="place">The log.</param>
-    /// <param name="lines">In their order.</param>
-    /// <param name="noted">Called at once when they are there: a guard that is killed before that may write them twice.</param>
+    /// <summary>
+    /// Writes lines that do not come through pipes. Blocks until they are written, so that the reader goes no faster than the
+    /// disk.
+    /// </summary>
+    /// <param name="noted">Called right after the write. If the guard is killed before that, the lines may be written
+    /// twice.</param>
     public void Write(LogPlace place, IReadOnlyList<OutputLine> lines, Action noted)
     {
         using var written = new ManualResetEventSlim();
@@ -90,7 +92,7 @@ internal sealed class OutputPump : IDisposable
 
     public void Close(LogPlace place) => Order(() => Release(LogOf(place)));
 
-    /// <summary>Reads what is in the pipes now, and ends.</summary>
+    /// <summary>Reads what is currently in the pipes and stops the thread.</summary>
     public void Dispose()
     {
         Order(() => _isClosed = true);
@@ -115,7 +117,7 @@ internal sealed class OutputPump : IDisposable
             Wait();
             Obey();
             _log.GoOnAfter("copying output", PumpReady);
-            _log.GoOnAfter("writing late output", SettleDebts);
+            _log.GoOnAfter("reporting lost output", SettleDebts);
         }
 
         foreach (var log in _logs.Values)
@@ -139,7 +141,7 @@ internal sealed class OutputPump : IDisposable
         _wake.Clear();
         while (Next() is { } order)
         {
-            _log.GoOnAfter("an order for output", order);
+            _log.GoOnAfter("an output request", order);
         }
     }
 
@@ -183,7 +185,7 @@ internal sealed class OutputPump : IDisposable
         }
     }
 
-    // A process that escaped from the group may write for ever, so no more is read than a pipe can hold.
+    // A process that escaped from the group may write forever, so read no more than a pipe can hold.
     private void Drain(RunOutput output)
     {
         const int mostRounds = 32;
@@ -221,5 +223,5 @@ internal sealed class OutputPump : IDisposable
 internal sealed record LogPlace(string Folder, long FileBytes, int Files);
 
 /// <param name="Stream">stdout or stderr.</param>
-/// <param name="Text">Without its line end.</param>
+/// <param name="Text">Without the line ending.</param>
 internal sealed record OutputLine(string Stream, byte[] Text);

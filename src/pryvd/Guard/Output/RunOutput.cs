@@ -2,7 +2,7 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Guard.Output;
 
-/// <summary>One stream of a run on its way from its pipe to the log.</summary>
+/// <summary>Copies one output stream of a run from its pipe to the log.</summary>
 internal sealed class RunOutput(RunKey run, int descriptor, string stream, InstanceLog log)
 {
     private readonly LineCutter _lines = new();
@@ -13,7 +13,7 @@ internal sealed class RunOutput(RunKey run, int descriptor, string stream, Insta
 
     public InstanceLog Log => log;
 
-    /// <summary>Reads what is there, one buffer at most; false when there is nothing.</summary>
+    /// <summary>Reads at most one buffer. Returns false if no data is available.</summary>
     public bool Pump(byte[] buffer, DateTimeOffset now)
     {
         var length = Sys.Read(descriptor, buffer, buffer.Length);

@@ -19,13 +19,13 @@ internal sealed class GuardCaller(int descriptor) : IDisposable
 
     public int Descriptor => descriptor;
 
-    /// <summary>Whether the caller is told about ends of runs.</summary>
+    /// <summary>Whether the caller is notified when runs end.</summary>
     public bool Watches { get; set; }
 
     public bool HasMore => _out.Count > 0;
 
-    /// <summary>The complete requests that have arrived.</summary>
-    /// <exception cref="GuardException">The caller is gone, or sent nonsense.</exception>
+    /// <summary>Returns the complete requests that have arrived.</summary>
+    /// <exception cref="GuardException">The caller disconnected or sent invalid data.</exception>
     public IReadOnlyList<GuardRequest> Receive()
     {
         Fill();
@@ -42,7 +42,7 @@ internal sealed class GuardCaller(int descriptor) : IDisposable
         return requests;
     }
 
-    /// <exception cref="GuardException">The caller does not read.</exception>
+    /// <exception cref="GuardException">The caller is not reading its messages.</exception>
     public void Send(GuardReply reply)
     {
         var frame = GuardFrames.Of(reply);
@@ -56,8 +56,8 @@ internal sealed class GuardCaller(int descriptor) : IDisposable
         Flush();
     }
 
-    /// <summary>Sends waiting data as far as the caller takes it.</summary>
-    /// <exception cref="GuardException">The caller is gone.</exception>
+    /// <summary>Sends as much queued data as the socket accepts.</summary>
+    /// <exception cref="GuardException">The caller disconnected.</exception>
     public void Flush()
     {
         while (_out.TryPeek(out var frame))
@@ -89,7 +89,7 @@ internal sealed class GuardCaller(int descriptor) : IDisposable
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new GuardException($"It sent no request: {e.Message}", e);
+            throw new GuardException($"The caller sent an invalid request: {e.Message}", e);
         }
     }
 
@@ -97,11 +97,11 @@ internal sealed class GuardCaller(int descriptor) : IDisposable
     {
         if (Marshal.GetLastPInvokeError() is not (Sys.WouldBlock or Sys.Interrupted))
         {
-            throw new GuardException($"It is gone: {Sys.LastError()}.");
+            throw new GuardException($"The caller is gone: {Sys.LastError()}.");
         }
     }
 
-    // One read per turn, so that no caller delays the others.
+    // One read per poll, so that no caller delays the others.
     private void Fill()
     {
         if (_received == _in.Length)
@@ -113,7 +113,7 @@ internal sealed class GuardCaller(int descriptor) : IDisposable
         var length = Sys.Read(descriptor, piece, piece.Length);
         if (length == 0)
         {
-            throw new GuardException("It hung up.");
+            throw new GuardException("The caller closed the connection.");
         }
 
         if (length < 0)

@@ -2,7 +2,7 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Guard.Serving;
 
-/// <summary>All connections. Their number is bounded, and the oldest goes first, so that a new daemon always gets one.</summary>
+/// <summary>All connections to the guard. At the limit the oldest is closed, so that a new daemon can always connect.</summary>
 /// <param name="gone">Called for each caller that is disconnected.</param>
 internal sealed class GuardCallers(GuardCalls calls, Action<GuardCaller> gone, GuardLog log) : IDisposable
 {
@@ -16,7 +16,7 @@ internal sealed class GuardCallers(GuardCalls calls, Action<GuardCaller> gone, G
     {
         if (_callers.Count == Most)
         {
-            Drop(_callers[0], "it is the oldest of too many");
+            Drop(_callers[0], "there are too many connections, and this is the oldest");
         }
 
         _callers.Add(new GuardCaller(connection));
@@ -34,7 +34,7 @@ internal sealed class GuardCallers(GuardCalls calls, Action<GuardCaller> gone, G
         }
     });
 
-    /// <summary>Sends the late answer to an earlier request.</summary>
+    /// <summary>Sends the deferred reply to an earlier request.</summary>
     public void Answer(GuardCaller caller, GuardReply reply)
     {
         if (_callers.Contains(caller))
@@ -45,10 +45,10 @@ internal sealed class GuardCallers(GuardCalls calls, Action<GuardCaller> gone, G
 
     public void Flush(GuardCaller caller) => OrDrop(caller, caller.Flush);
 
-    /// <summary>Tells all watching callers about an end.</summary>
+    /// <summary>Notifies all watching callers that a run has ended.</summary>
     public void TellEnd(GuardRun ended) => Tell(new GuardReply { Ended = ended });
 
-    /// <summary>Tells them about a run that goes on.</summary>
+    /// <summary>Notifies all watching callers that a live run has changed.</summary>
     public void TellChange(GuardRun changed) => Tell(new GuardReply { Changed = changed });
 
     private void Tell(GuardReply news)

@@ -9,7 +9,7 @@ internal sealed class GuardCalls(Runs runs, CommandRuns commands, ContainerComma
 {
     private const string AnotherProgram = "another program of the instance was started";
 
-    /// <summary>Null for what is answered later: commands, holds of instances, and starts of units.</summary>
+    /// <summary>Returns null for requests with a deferred reply: commands, freezes and unit starts.</summary>
     public GuardReply? Answer(GuardRequest request, GuardCaller caller)
     {
         try
@@ -29,9 +29,9 @@ internal sealed class GuardCalls(Runs runs, CommandRuns commands, ContainerComma
         }
         catch (Exception failure)
         {
-            // The other requests that came with this one are answered as well, and leases are among them.
-            log.Say($"a request failed ({request.WhatCase}), and the guard goes on: {failure}");
-            return new GuardReply { Id = request.Id, Refusal = new GuardRefusal { Message = $"The guard failed at this, and guard.log says where: {failure.Message}" } };
+            // Keep going, because the other requests of this batch must be answered too, and they may include lease renewals.
+            log.Say($"a request failed ({request.WhatCase}); the guard continues: {failure}");
+            return new GuardReply { Id = request.Id, Refusal = new GuardRefusal { Message = $"Internal error in the guard (see guard.log for details): {failure.Message}" } };
         }
     }
 
@@ -122,7 +122,7 @@ internal sealed class GuardCalls(Runs runs, CommandRuns commands, ContainerComma
         return new GuardReply { Run = start() };
     }
 
-    // Includes the ends that are not forgotten yet, so that none falls between a list and a watch.
+    // Also sends the runs that have ended and are still retained, so that none is missed between a list and a watch.
     private GuardReply Watch(GuardCaller caller)
     {
         caller.Watches = true;
@@ -145,7 +145,7 @@ internal sealed class GuardCalls(Runs runs, CommandRuns commands, ContainerComma
     {
         if (signal is <= 0 or > PosixSignals.Highest)
         {
-            throw new GuardException($"{signal} is no signal.");
+            throw new GuardException($"{signal} is not a valid signal.");
         }
     }
 

@@ -8,7 +8,7 @@ internal static class GuardFrames
 {
     public const int HeaderBytes = 4;
 
-    /// <summary>Of one message, in either direction.</summary>
+    /// <summary>The limit applies in both directions.</summary>
     public const int MostBytes = 2 << 20;
 
     /// <summary>Version of this program's protocol; each version adds fields to the one before.</summary>
@@ -20,19 +20,23 @@ internal static class GuardFrames
     /// <summary>Since this version a guard starts containers and runs commands in them.</summary>
     public const int WithContainers = 3;
 
-    /// <summary>Since this version the engine runs commands in containers. An older guard gives them all rights on the machine.</summary>
+    /// <summary>
+    /// Since this version the engine runs commands in containers. An older guard runs them with full privileges on the host.
+    /// </summary>
     public const int WithConfinement = 5;
 
-    /// <summary>Since this version a guard runs instances of several programs, and gives programs capabilities.</summary>
+    /// <summary>Since this version a guard runs instances with several parts, and grants capabilities to programs.</summary>
     public const int WithParts = 6;
 
-    /// <summary>Since this version a guard lets instances stand still for a moment.</summary>
+    /// <summary>Since this version a guard can freeze instances briefly.</summary>
     public const int WithHolding = 7;
 
     /// <summary>Since this version commands in containers may have a terminal and a user, and commands get signals.</summary>
     public const int WithTerminals = 7;
 
-    /// <summary>Since this version units may have settings of their own, and containers a terminal, fixed addresses and folders of file servers.</summary>
+    /// <summary>
+    /// Since this version units may have their own settings, and containers a terminal, fixed addresses and network shares.
+    /// </summary>
     public const int WithOwnSettings = 7;
 
     /// <summary>Since this version commands have a standard input.</summary>
@@ -47,8 +51,8 @@ internal static class GuardFrames
         return frame;
     }
 
-    /// <summary>Length of the message that begins here; null while its header is incomplete.</summary>
-    /// <exception cref="GuardException">It cannot be a message.</exception>
+    /// <summary>Returns the length of the message that starts here, or null if its header is incomplete.</summary>
+    /// <exception cref="GuardException">The length is invalid.</exception>
     public static int? LengthAt(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length < HeaderBytes)
@@ -57,6 +61,6 @@ internal static class GuardFrames
         }
 
         var length = BinaryPrimitives.ReadInt32LittleEndian(bytes);
-        return length is >= 0 and <= MostBytes ? length : throw new GuardException($"A message of {length} bytes is announced, at most {MostBytes} are taken.");
+        return length is >= 0 and <= MostBytes ? length : throw new GuardException($"A message of {length} bytes is announced, but the limit is {MostBytes}.");
     }
 }

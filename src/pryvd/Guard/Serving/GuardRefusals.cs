@@ -3,7 +3,7 @@ using Pryvd.Guard.Containers;
 
 namespace Pryvd.Guard.Serving;
 
-/// <summary>Tells callers why something was not done.</summary>
+/// <summary>Converts exceptions to the rejections that callers receive.</summary>
 internal static class GuardRefusals
 {
     public static GuardRefusal Of(GuardException reason) => new()

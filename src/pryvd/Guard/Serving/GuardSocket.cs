@@ -22,7 +22,7 @@ internal sealed class GuardSocket : IDisposable
 
     public int Descriptor { get; }
 
-    /// <summary>Whether the kernel takes a path of this length.</summary>
+    /// <summary>Whether the path is short enough for a Unix socket.</summary>
     public static bool Fits(string path) => Encoding.UTF8.GetByteCount(path + Early) <= MostPathBytes;
 
     /// <exception cref="GuardException">The socket cannot be bound there.</exception>

@@ -4,7 +4,7 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Guard.Serving;
 
-/// <summary>Tells systemd how the guard is doing (sd_notify(3)). Without effect where nobody waits for it.</summary>
+/// <summary>Reports the guard's state to systemd (sd_notify(3)). Does nothing if NOTIFY_SOCKET is not set.</summary>
 internal static class Readiness
 {
     private const string SocketVariable = "NOTIFY_SOCKET";
@@ -30,7 +30,7 @@ internal static class Readiness
         var message = Encoding.ASCII.GetBytes(text);
         if (socket < 0 || Sys.Connect(socket, address, (uint)address.Length) != 0 || Sys.Write(socket, message, message.Length) != message.Length)
         {
-            log.Say($"systemd could not be told {text} at {path}: {Sys.LastError()}");
+            log.Say($"could not send {text} to systemd at {path}: {Sys.LastError()}");
         }
 
         _ = Sys.Close(socket);

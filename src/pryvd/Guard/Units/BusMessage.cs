@@ -2,7 +2,7 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Guard.Units;
 
-/// <summary>Arguments of a call, written one after the other.</summary>
+/// <summary>Appends the arguments of a D-Bus call in order.</summary>
 internal readonly struct BusMessage(nint message)
 {
     public BusMessage Text(string text)

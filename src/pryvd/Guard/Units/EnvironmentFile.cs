@@ -3,8 +3,8 @@ using System.Text;
 namespace Pryvd.Guard.Units;
 
 /// <summary>
-/// The environment of a unit while it starts. As a property, everybody on the machine could read it and its secrets (systemctl show). Format:
-/// systemd.exec(5), EnvironmentFile.
+/// A temporary file with the environment of a unit that is starting. As a unit property, the environment and its secrets would be
+/// readable by every user (systemctl show). For the format, see EnvironmentFile in systemd.exec(5).
 /// </summary>
 internal sealed class EnvironmentFile : IDisposable
 {
@@ -14,14 +14,14 @@ internal sealed class EnvironmentFile : IDisposable
 
     public string Path { get; }
 
-    /// <param name="path">Where to write it. Only the owner may read it.</param>
-    /// <param name="variables">NAME=VALUE each.</param>
-    /// <exception cref="GuardException">It cannot be written.</exception>
+    /// <param name="path">The file to create, readable only by its owner.</param>
+    /// <param name="variables">Each as NAME=VALUE.</param>
+    /// <exception cref="GuardException">The file cannot be written.</exception>
     public static EnvironmentFile Write(string path, IEnumerable<string> variables)
     {
         try
         {
-            // Never into an existing file, whose mode would stay.
+            // Always create a new file, because an existing one would keep its permissions.
             File.Delete(path);
             using var file = new FileStream(path, new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = OwnerOnly });
             file.Write(Encoding.UTF8.GetBytes(string.Concat(variables.Select(Line))));

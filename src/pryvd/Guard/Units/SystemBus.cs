@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Pryvd.Guard.Units;
 
-/// <summary>A connection to systemd over the machine's bus, for one thread and a few calls.</summary>
+/// <summary>A short-lived connection to systemd over the system bus, for use by one thread.</summary>
 internal sealed class SystemBus : IDisposable
 {
     private const string Systemd = "org.freedesktop.systemd1";
@@ -19,7 +19,7 @@ internal sealed class SystemBus : IDisposable
 
     private SystemBus(nint bus) => _bus = bus;
 
-    /// <exception cref="GuardException">There is no systemd on this machine, or no bus to it.</exception>
+    /// <exception cref="GuardException">This machine has no systemd or no system bus.</exception>
     public static SystemBus Open()
     {
         try
@@ -35,13 +35,13 @@ internal sealed class SystemBus : IDisposable
         }
         catch (DllNotFoundException)
         {
-            throw new GuardException(Words("libsystemd.so.0 is not there"));
+            throw new GuardException(Words("libsystemd.so.0 is not installed"));
         }
     }
 
     /// <summary>Calls a method of systemd's manager.</summary>
-    /// <returns>Null when it was done, else systemd's error.</returns>
-    /// <exception cref="SilenceException">systemd does not answer, or the arguments make no valid message.</exception>
+    /// <returns>Null on success, otherwise systemd's error.</returns>
+    /// <exception cref="SilenceException">systemd does not answer, or the arguments do not form a valid message.</exception>
     public BusRefusal? Call(string member, Action<BusMessage> arguments)
     {
         Require(SdBus.NewCall(_bus, out var message, Systemd, ManagerPath, ManagerType, member), member);
@@ -115,16 +115,24 @@ internal sealed class SystemBus : IDisposable
     private static SilenceException Unreachable(string reason) => new(Words(reason));
 
     private static string Words(string reason) =>
-        $"systemd cannot be asked on this node: {reason}. Components with 'driver: systemd' need systemd as the machine's first process, and its bus (package dbus); or use 'driver: process'.";
+        $"systemd cannot be reached on this node: {reason}. Components with 'driver: systemd' need systemd as the machine's first process, and its bus (package dbus); or use 'driver: process'.";
 
-    // An absent systemd, a missing answer and a refusal by systemd all arrive as errors of the same form.
+    // A missing systemd, a timeout and a rejection by systemd all arrive as errors of the same form, so tell them apart by name.
     private static BusRefusal? RefusalOf(SdBus.Fault fault)
     {
         var name = Marshal.PtrToStringUTF8(fault.Name) ?? "";
         var message = Marshal.PtrToStringUTF8(fault.Message) ?? "";
-        return name.Length == 0 ? null
-            : name.StartsWith("System.Error.", StringComparison.Ordinal) || _silences.Contains(name) ? throw Unreachable(message)
-            : new BusRefusal(name, message);
+        if (name.Length == 0)
+        {
+            return null;
+        }
+
+        if (name.StartsWith("System.Error.", StringComparison.Ordinal) || _silences.Contains(name))
+        {
+            throw Unreachable(message);
+        }
+
+        return new BusRefusal(name, message);
     }
 
     private static string TakeText(nint text)
@@ -135,7 +143,7 @@ internal sealed class SystemBus : IDisposable
     }
 }
 
-/// <summary>The error with which systemd refused a request.</summary>
+/// <summary>The error with which systemd rejected a request.</summary>
 internal sealed record BusRefusal(string Name, string Message)
 {
     public bool IsUnitThere => Name == "org.freedesktop.systemd1.UnitExists";

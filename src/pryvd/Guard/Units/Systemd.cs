@@ -4,7 +4,7 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Guard.Units;
 
-/// <summary>Starts units and reads how they are. Each call may take seconds, so the guard's main thread makes none.</summary>
+/// <summary>Starts units and reads their state. Each call may take seconds, so none is made on the guard's main thread.</summary>
 internal sealed class Systemd(GuardFolder folder)
 {
     private const int StartPatienceMs = 5_000;
@@ -16,10 +16,13 @@ internal sealed class Systemd(GuardFolder folder)
 
     public string NameOf(RunKey key) => _names.Unit(key.Component, key.Ordinal);
 
-    /// <summary>Returns when the program runs, or has already ended. A unit with settings of its own starts later, unless it has a lease, which must be watched from the beginning.</summary>
-    /// <returns>Pid of its main process; 0 for one that starts later.</returns>
-    /// <exception cref="GuardException">The unit could not be started, and nothing of it is left.</exception>
-    /// <exception cref="SilenceException">The unit may run, or may still start.</exception>
+    /// <summary>
+    /// Starts a unit and waits until its program runs or has exited. A unit with its own settings starts asynchronously, unless
+    /// it has a lease, which must be enforced from the beginning.
+    /// </summary>
+    /// <returns>The pid of the main process, or 0 if the unit starts asynchronously.</returns>
+    /// <exception cref="GuardException">The unit could not be started and has been cleaned up.</exception>
+    /// <exception cref="SilenceException">The unit may be running, or may still start.</exception>
     public int Start(GuardUnitOrder order, RunKey key, string mark)
     {
         RequireProgram(order.Order);
@@ -40,7 +43,7 @@ internal sealed class Systemd(GuardFolder folder)
 
             var pid = order.Settings.Count > 0 && !order.Order.HasLeaseEndBootMs ? 0 : AwaitProgram(bus, unit, deadline, order.Order);
 
-            // The commands that stop it read the file, too.
+            // Keep the file, because the unit's stop commands read it too.
             isLeft = order.Settings.Count > 0;
             return pid;
         }
@@ -53,33 +56,33 @@ internal sealed class Systemd(GuardFolder folder)
         }
     }
 
-    /// <summary>Stops a unit as its own settings say. It returns at once.</summary>
-    /// <exception cref="SilenceException">systemd cannot be asked.</exception>
+    /// <summary>Requests a stop according to the unit's own settings, without waiting for it.</summary>
+    /// <exception cref="SilenceException">systemd is unreachable.</exception>
     public static void Stop(string unit)
     {
         using var bus = SystemBus.Open();
         _ = bus.Call("StopUnit", message => message.Text(unit).Text("replace"));
     }
 
-    /// <summary>Sends a signal to the main process of a unit, or to all.</summary>
-    /// <returns>Whether systemd knows such a process.</returns>
-    /// <exception cref="SilenceException">systemd cannot be asked.</exception>
+    /// <summary>Sends a signal to the main process of a unit, or to all its processes.</summary>
+    /// <returns>False if systemd knows no such process.</returns>
+    /// <exception cref="SilenceException">systemd is unreachable.</exception>
     public static bool Signal(string unit, bool isForAll, int signal)
     {
         using var bus = SystemBus.Open();
         return bus.Call("KillUnit", message => message.Text(unit).Text(isForAll ? "all" : "main").Number('i', signal)) is null;
     }
 
-    /// <summary>Whether systemd knows the unit. It forgets one that never started.</summary>
-    /// <exception cref="SilenceException">systemd cannot be asked.</exception>
+    /// <summary>Whether the unit is loaded. systemd unloads a unit that never started.</summary>
+    /// <exception cref="SilenceException">systemd is unreachable.</exception>
     public static bool IsLoaded(string unit)
     {
         using var bus = SystemBus.Open();
         return bus.Text(SystemBus.PathOf(unit), UnitType, "LoadState") == "loaded";
     }
 
-    /// <summary>Releases a unit that has ended; true when nothing of it is left.</summary>
-    /// <exception cref="SilenceException">systemd cannot be asked.</exception>
+    /// <summary>Releases a unit that has ended. Returns true once it is inactive.</summary>
+    /// <exception cref="SilenceException">systemd is unreachable.</exception>
     public static bool HasGone(string unit, UnitState state)
     {
         using var bus = SystemBus.Open();
@@ -87,31 +90,31 @@ internal sealed class Systemd(GuardFolder folder)
         return Read(bus, unit).IsInactive;
     }
 
-    /// <exception cref="SilenceException">systemd cannot be asked.</exception>
+    /// <exception cref="SilenceException">systemd is unreachable.</exception>
     public static UnitState Read(string unit)
     {
         using var bus = SystemBus.Open();
         return Read(bus, unit);
     }
 
-    /// <summary>Releases a unit whose end is known.</summary>
-    /// <exception cref="SilenceException">systemd cannot be asked.</exception>
+    /// <summary>Releases a unit whose exit status has been read.</summary>
+    /// <exception cref="SilenceException">systemd is unreachable.</exception>
     public static void Release(string unit, UnitState state)
     {
         using var bus = SystemBus.Open();
         Release(bus, unit, state);
     }
 
-    /// <summary>Kills all processes of a unit. How it ended can still be read.</summary>
-    /// <exception cref="SilenceException">systemd cannot be asked.</exception>
+    /// <summary>Kills all processes of a unit. Its exit status can still be read afterwards.</summary>
+    /// <exception cref="SilenceException">systemd is unreachable.</exception>
     public static void Kill(string unit)
     {
         using var bus = SystemBus.Open();
         _ = bus.Call("KillUnit", message => message.Text(unit).Text("all").Number('i', PosixSignals.Kill));
     }
 
-    /// <summary>Ends a unit that should not exist. Call it until it returns true.</summary>
-    /// <exception cref="SilenceException">systemd cannot be asked.</exception>
+    /// <summary>Terminates a unit that should not exist. Call repeatedly until it returns true.</summary>
+    /// <exception cref="SilenceException">systemd is unreachable.</exception>
     public static bool IsEnded(string unit)
     {
         using var bus = SystemBus.Open();
@@ -129,7 +132,7 @@ internal sealed class Systemd(GuardFolder folder)
 
     private static UnitState Read(SystemBus bus, string unit)
     {
-        // Read first, because it changes last.
+        // Read ActiveState first, because it changes last.
         var path = SystemBus.PathOf(unit);
         var active = bus.Text(path, UnitType, "ActiveState");
         return new UnitState(
@@ -154,20 +157,21 @@ internal sealed class Systemd(GuardFolder folder)
         }
     }
 
-    // An ended unit of an earlier run is released. A running one in this guard's slice comes from a start whose result the guard never learned, and
-    // is ended. Any other unit belongs to somebody else, and the start is refused.
+    // Retries the start while a unit with this name exists. An exited unit of an earlier run is released. A running unit in this
+    // guard's slice comes from a start whose result the guard never learned, and is terminated. Any other unit is not the
+    // guard's, and the start fails.
     private void MakeRoom(SystemBus bus, string unit, long deadline, Func<BusRefusal?> start)
     {
         while (start() is { } refusal)
         {
             if (!refusal.IsUnitThere)
             {
-                throw new GuardException($"systemd does not start {unit}: {refusal.Message}");
+                throw new GuardException($"systemd refused to start {unit}: {refusal.Message}");
             }
 
             if (BootClock.NowMs() > deadline)
             {
-                throw new GuardException($"{unit} exists already and was not started by this guard. Stop it: systemctl stop {unit}");
+                throw new GuardException($"{unit} already exists and was not started by this guard. Stop it: systemctl stop {unit}");
             }
 
             var state = Read(bus, unit);
@@ -190,7 +194,10 @@ internal sealed class Systemd(GuardFolder folder)
         }
     }
 
-    /// <summary>With KillMode=process, what a program started goes on after it, and systemd keeps the unit for these. They get a scope of their own, which ends with them.</summary>
+    /// <summary>
+    /// With KillMode=process, child processes outlive the main process and keep the unit loaded. Moves them to a scope of their
+    /// own, which ends when they exit.
+    /// </summary>
     private void SetAside(SystemBus bus, string unit)
     {
         if (ProcessesOf(unit) is [var first, ..] left)
@@ -199,7 +206,7 @@ internal sealed class Systemd(GuardFolder folder)
             {
                 message.Text(string.Create(CultureInfo.InvariantCulture, $"{Path.GetFileNameWithoutExtension(unit)}-left-{first}.scope")).Text("fail");
                 message.Array("(sv)", list => list
-                    .Property("Description", "s", v => v.Text($"What {unit} left running"))
+                    .Property("Description", "s", v => v.Text($"Processes left running by {unit}"))
                     .Property("Slice", "s", v => v.Text(_names.Slice))
                     .Property("PIDs", "au", v => v.Array("u", pids => left.ForEach(pid => pids.Number('u', pid)))));
                 message.Array("(sa(sv))", _ => { });
@@ -207,11 +214,14 @@ internal sealed class Systemd(GuardFolder folder)
         }
     }
 
-    /// <summary>The oldest first.</summary>
+    /// <summary>Returns the pids of the unit's processes, oldest first.</summary>
     public static List<int> ProcessesOf(string unit) =>
         [.. ProcessTable.All().Where(process => ProcessTable.ControlGroupsOf(process.Pid).Contains("/" + unit, StringComparison.Ordinal)).OrderBy(process => process.Facts.StartTicks).Select(process => process.Pid)];
 
-    /// <summary>The process that stands for a unit that runs: the main one, or the oldest where systemd knows of none, as of a program that goes into the background without a file with its pid. 0 when none is left.</summary>
+    /// <summary>
+    /// Returns the main process of a running unit, or its oldest process if systemd knows no main one, as for a program that
+    /// daemonizes without a pid file. Returns 0 if no process is left.
+    /// </summary>
     public static int MainOf(string unit, UnitState state) => state.Pid > 0 && ProcessTable.Find(state.Pid) is not null ? state.Pid : ProcessesOf(unit).FirstOrDefault();
 
     private static int AwaitProgram(SystemBus bus, string unit, long deadline, GuardOrder order)
@@ -222,7 +232,7 @@ internal sealed class Systemd(GuardFolder folder)
             if (state.StartFailure is { } failure)
             {
                 LetGo(bus, unit, deadline);
-                throw new GuardException($"{order.Command[0]} could not be started as {unit}: {failure}. systemd's own words: journalctl -u {unit} -n 5");
+                throw new GuardException($"{order.Command[0]} could not be started as {unit}: {failure}. For systemd's log: journalctl -u {unit} -n 5");
             }
 
             if (!state.IsStarting && state.Pid > 0)
@@ -234,7 +244,7 @@ internal sealed class Systemd(GuardFolder folder)
             {
                 End(bus, unit);
                 LetGo(bus, unit, BootClock.NowMs() + StartPatienceMs);
-                throw new GuardException($"{order.Command[0]} was not reached within {StartPatienceMs / 1000} s as {unit}; it is '{state.Active}'.");
+                throw new GuardException($"{order.Command[0]} did not start within {StartPatienceMs / 1000} s as {unit}; it is '{state.Active}'.");
             }
 
             Pause();
@@ -250,7 +260,7 @@ internal sealed class Systemd(GuardFolder folder)
         }
     }
 
-    // systemd only reports that a step failed, not why. What can be checked beforehand gets a clear message.
+    // systemd reports only that a step failed, not why. Checking in advance gives clearer messages.
     private static void RequireProgram(GuardOrder order)
     {
         ProgramCheck.RequirePath(order.Command[0]);

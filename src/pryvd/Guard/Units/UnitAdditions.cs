@@ -5,8 +5,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Guard.Units;
 
 /// <summary>
-/// Settings that a component gives its unit. systemd reads them itself, from a file that adds to the unit (systemd.unit(5)), so they mean what they mean in any other
-/// unit. The bus would need a type for each, and systemd 252 cannot read its own record of some.
+/// Writes a component's own unit settings to a drop-in file (systemd.unit(5)), so that they mean the same as in any other unit.
+/// Passing them over the bus would need a type for each, and systemd 252 cannot read back its own record of some.
 /// </summary>
 internal static class UnitAdditions
 {
@@ -15,14 +15,17 @@ internal static class UnitAdditions
     private const string Strict = "ProtectSystem=strict";
     public const string UsualKillMode = "control-group";
 
-    /// <summary>What the unit does at a stop; empty for a unit without settings.</summary>
+    /// <summary>Returns the unit's KillMode, or an empty string for a unit without settings.</summary>
     public static string KillModeOf(GuardUnitOrder order) => order.Settings.Count == 0 ? ""
         : order.Settings.Where(line => line.StartsWith(SystemdSettings.KillMode + "=", StringComparison.Ordinal)).Select(line => line[(SystemdSettings.KillMode.Length + 1)..]).LastOrDefault(UsualKillMode);
 
     public static bool HasStop(GuardUnitOrder order) => order.Settings.Any(line => line.StartsWith(SystemdSettings.Stop + "=", StringComparison.Ordinal));
 
-    /// <summary>Must be there before systemd loads the unit. An order without settings takes away those of an earlier run.</summary>
-    /// <exception cref="GuardException">They cannot be written.</exception>
+    /// <summary>
+    /// Writes the drop-in, which must exist before systemd loads the unit. A request without settings removes the drop-in of an
+    /// earlier run.
+    /// </summary>
+    /// <exception cref="GuardException">The file cannot be written.</exception>
     public static void Write(string unit, GuardUnitOrder order)
     {
         Remove(unit);
@@ -43,7 +46,7 @@ internal static class UnitAdditions
         }
     }
 
-    /// <summary>What somebody else added stays.</summary>
+    /// <summary>Removes the guard's drop-in. Other drop-ins are kept.</summary>
     public static void Remove(string unit)
     {
         var folder = FolderOf(unit);
@@ -57,12 +60,12 @@ internal static class UnitAdditions
         }
     }
 
-    /// <exception cref="GuardException">The value of a variable does not fit into a line.</exception>
+    /// <exception cref="GuardException">A setting spans several lines after its variables were substituted.</exception>
     internal static string TextOf(GuardUnitOrder order)
     {
         if (order.Settings.FirstOrDefault(line => !SystemdSettings.IsOneLine(line)) is { } broken)
         {
-            throw new GuardException($"'{broken.Split('=')[0]}' under 'unit' has several lines, or a backslash at its end, which systemd would read otherwise. Look at the values of its variables.");
+            throw new GuardException($"'{broken.Split('=')[0]}' under 'unit' has several lines or ends with a backslash, which systemd would misread. Check the values of its variables.");
         }
 
         var text = new StringBuilder();
@@ -71,7 +74,7 @@ internal static class UnitAdditions
             text.Append('[').Append(section.Key).Append("]\n").AppendJoin('\n', section).Append('\n');
         }
 
-        // The instance's own folder is for writing, whatever else is not.
+        // With ProtectSystem=strict, the instance's own folders must stay writable.
         return order.Settings.Contains(Strict) ? text.Append("[Service]\nReadWritePaths=").AppendJoin(' ', OwnFolders(order.Order).Select(path => $"\"-{Escaped(path)}\"")).Append('\n').ToString() : text.ToString();
     }
 

@@ -3,8 +3,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Guard.Units;
 
 /// <summary>
-/// Names of units, such as pryvd-core-0.service in pryvd.slice. All runs of an instance share one name, so systemd itself refuses two at once. The
-/// guard of any other data folder than the machine's adds its mark, so that two clusters on one machine do not collide.
+/// Names of units, such as pryvd-core-0.service in pryvd.slice. All runs of an instance share one name, so systemd itself
+/// prevents two at once. A guard with a non-default data folder adds its marker, so that two clusters on one machine do not
+/// collide.
 /// </summary>
 internal sealed class UnitNames
 {
@@ -22,16 +23,16 @@ internal sealed class UnitNames
     /// <summary>The number comes last, so that no two instances share a name.</summary>
     public string Unit(string component, int number) => Container(component, number) + Service;
 
-    /// <summary>Such as core/0; empty for what is no unit of an instance.</summary>
+    /// <summary>Returns the instance id, such as core/0, or an empty string if the unit does not belong to an instance.</summary>
     public string InstanceOf(string unit)
     {
         var name = unit.StartsWith(_prefix + "-", StringComparison.Ordinal) && unit.EndsWith(Service, StringComparison.Ordinal) ? unit[(_prefix.Length + 1)..^Service.Length] : "";
         return name.LastIndexOf('-') is > 0 and var end ? $"{name[..end]}/{name[(end + 1)..]}" : "";
     }
 
-    /// <summary>The same for a container, such as pryvd-core-0.</summary>
+    /// <summary>Returns the name of an instance's container, such as pryvd-core-0.</summary>
     public string Container(string component, int number) => $"{_prefix}-{component}-{InstanceId.Of(component, number).Suffix}";
 
-    /// <summary>Of one of its parts, such as pryvd-core-0-db.</summary>
+    /// <summary>Returns the container name of an instance or of one of its parts, such as pryvd-core-0-db.</summary>
     public string Container(InstanceId instance) => $"{Container(instance.Component, instance.Number)}{(instance.Part.Length > 0 ? $"-{instance.Part}" : "")}";
 }

@@ -9,17 +9,16 @@ internal static class UnitOrders
 {
     private const long MicrosecondsPerMs = 1_000;
 
-    // When the machine shuts down, the guard stops the instance as its file says. systemd stops what is left afterwards, while the network is still there.
+    // Instance units are ordered before the guard, so that at shutdown the guard stops each instance as its component file
+    // specifies. systemd then stops what is left, while the network is still up.
     private const string GuardUnit = "pryvd-guard.service";
 
     // Variables that systemd would add for a service with a user of its own.
     private static readonly string[] _unasked = ["HOME", "USER", "LOGNAME", "SHELL", "LANG"];
 
-    /// <param name="message">The list is appended to it.</param>
-    /// <param name="unit">The order.</param>
-    /// <param name="key">Of the run.</param>
-    /// <param name="environment">Path of the file with its variables.</param>
-    /// <param name="slice">Of all instances of this guard.</param>
+    /// <param name="message">The message to which the property list is appended.</param>
+    /// <param name="environment">Path of the environment file.</param>
+    /// <param name="slice">The slice of all instances of this guard.</param>
     public static void Append(BusMessage message, GuardUnitOrder unit, RunKey key, string environment, string slice)
     {
         var order = unit.Order;
@@ -49,8 +48,8 @@ internal static class UnitOrders
         });
     }
 
-    // systemd would replace ${NAME} once more. ExecStartEx with no-env-expand is no way out: systemd 252 cannot read its own record of it, and after
-    // a daemon-reload the unit would have no slice and no command.
+    // systemd would expand ${NAME} a second time. ExecStartEx with no-env-expand does not help: systemd 252 cannot read back its
+    // own record of it, and after a daemon-reload the unit would have no slice and no command.
     private static string AsItIs(string argument) => argument.Replace("$", "$$", StringComparison.Ordinal);
 
     private static void Output(BusMessage list, string instance) => list
@@ -61,8 +60,8 @@ internal static class UnitOrders
         .Property("SyslogLevelPrefix", "b", v => v.Flag(false))
         .Property("LogExtraFields", "aay", v => v.Array("ay", a => a.Bytes(Encoding.UTF8.GetBytes($"PRYVD_INSTANCE={instance}"))));
 
-    // The unit stays loaded after its end, so that a later guard can still read how it ended. Signal and grace are for what the main process leaves, and for
-    // somebody who stops the unit by hand; the guard sends the agent's own signals.
+    // The unit stays loaded after it exits, so that a later guard can still read its exit status. The signal and timeout apply to
+    // leftover processes and to a manual stop; the guard itself sends the signals that the agent requests.
     private static void Ending(BusMessage list, GuardUnitOrder unit) => list
         .Property("RemainAfterExit", "b", v => v.Flag(true))
         .Property("KillMode", "s", v => v.Text("control-group"))

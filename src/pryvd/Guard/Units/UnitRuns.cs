@@ -4,15 +4,15 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Units;
 
 /// <summary>
-/// Looks after runs that are units and whose main process has ended. systemd knows how a unit ended once none of its processes is left. Only <see cref="UnitWatch"/> uses
-/// this, and starts ask for doubts.
+/// Tracks units whose main process has exited. systemd reports the exit status once no process of the unit is left. Used only by
+/// <see cref="UnitWatch"/>, although starting threads also query the in-doubt units through it.
 /// </summary>
 internal sealed class UnitRuns(GuardLog log)
 {
     private const int FirstPauseMs = 10;
     private const int LongestPauseMs = 1_000;
 
-    /// <summary>After this long, systemd has not seen that the main process ended.</summary>
+    /// <summary>After this time, systemd is assumed to have missed the exit of the main process.</summary>
     private const int MissedMs = 1_000;
 
     private readonly Dictionary<RunKey, Ending> _looks = [];
@@ -21,18 +21,27 @@ internal sealed class UnitRuns(GuardLog log)
     private readonly List<(Run Run, int Pid)> _moved = [];
     private long _doubtsAtBootMs;
 
-    // 0 while systemd answers.
+    // 0 while systemd is responsive.
     private long _quietUntilBootMs;
 
-    /// <summary>When to look again, on CLOCK_BOOTTIME; null for never.</summary>
-    public long? NextBootMs => _doubts.Count > 0 ? Math.Max(_quietUntilBootMs, _doubtsAtBootMs)
-        : _looks.Count > 0 ? Math.Max(_quietUntilBootMs, _looks.Values.Min(l => l.AtBootMs))
-        : null;
+    /// <summary>Time of the next poll on CLOCK_BOOTTIME, or null if none is needed.</summary>
+    public long? NextBootMs
+    {
+        get
+        {
+            if (_doubts.Count > 0)
+            {
+                return Math.Max(_quietUntilBootMs, _doubtsAtBootMs);
+            }
 
-    /// <summary>Adds a run whose main process has ended.</summary>
+            return _looks.Count > 0 ? Math.Max(_quietUntilBootMs, _looks.Values.Min(l => l.AtBootMs)) : null;
+        }
+    }
+
+    /// <summary>Adds a run whose main process has exited.</summary>
     public void Add(Run run, FenceCause killed, long endedBootMs) => _looks[run.Key] = new Ending(run, killed, endedBootMs);
 
-    /// <summary>Notes a unit that may have been started. It is ended as soon as systemd answers.</summary>
+    /// <summary>Records a unit that may or may not have been started. It is terminated as soon as systemd responds.</summary>
     public void Doubt(string unit)
     {
         lock (_doubting)
@@ -41,10 +50,10 @@ internal sealed class UnitRuns(GuardLog log)
         }
     }
 
-    /// <summary>Whether a unit may still run that <see cref="Doubt"/> has noted. Waits for nothing.</summary>
+    /// <summary>Whether a unit recorded by <see cref="Doubt"/> may still be running. Never blocks.</summary>
     public bool IsInDoubt(string unit)
     {
-        // Who has the lock asks systemd, so not all doubts are settled.
+        // The lock holder is calling systemd, so some units are still in doubt.
         if (!_doubting.TryEnter())
         {
             return true;
@@ -60,21 +69,22 @@ internal sealed class UnitRuns(GuardLog log)
         }
     }
 
-    /// <exception cref="GuardException">It is unknown whether an earlier start of the unit happened. A later one would be ended with it.</exception>
+    /// <exception cref="GuardException">It is unknown whether an earlier start of the unit happened. A new start would be
+    /// terminated together with it.</exception>
     public void RequireNoDoubt(string unit)
     {
         lock (_doubting)
         {
             if (_doubts.Contains(unit) && !Systemd.IsEnded(unit))
             {
-                throw new GuardException($"It is not known whether an earlier start of {unit} succeeded, so that one is being ended. The start is tried again.");
+                throw new GuardException($"It is not known whether an earlier start of {unit} succeeded, so that one is being stopped. The start will be retried.");
             }
 
             _doubts.Remove(unit);
         }
     }
 
-    /// <summary>The runs that have another main process now, each once.</summary>
+    /// <summary>Returns the runs whose main process has changed since the last call.</summary>
     public IReadOnlyList<(Run Run, int Pid)> Moved()
     {
         var moved = _moved.ToList();
@@ -82,7 +92,7 @@ internal sealed class UnitRuns(GuardLog log)
         return moved;
     }
 
-    /// <summary>The runs that are over, each once.</summary>
+    /// <summary>Returns the runs that have ended since the last call.</summary>
     public IReadOnlyList<(Run Run, GuardEnd End)> Ended()
     {
         var now = BootClock.NowMs();
@@ -104,7 +114,7 @@ internal sealed class UnitRuns(GuardLog log)
         }
         catch (GuardException silence)
         {
-            // Waits for one answer a second and not one per unit.
+            // Back off, so that an unresponsive systemd costs one timeout per second, not one per unit.
             Say(silence);
             _quietUntilBootMs = BootClock.NowMs() + LongestPauseMs;
         }
@@ -114,7 +124,7 @@ internal sealed class UnitRuns(GuardLog log)
 
     private void EndDoubts(long now)
     {
-        // A start that comes meanwhile would be ended, too, so it waits.
+        // The lock blocks new starts, which would otherwise be terminated too.
         lock (_doubting)
         {
             if (_doubts.Count > 0 && now >= _doubtsAtBootMs)
@@ -125,7 +135,10 @@ internal sealed class UnitRuns(GuardLog log)
         }
     }
 
-    /// <summary>A program may replace its main process, as at an upgrade of itself. systemd learns of that, and may miss the end of one that is no child of its own.</summary>
+    /// <summary>
+    /// A program may replace its main process, for example to upgrade itself. systemd tracks that, but may miss the exit of a
+    /// process that is not its child.
+    /// </summary>
     private bool GoesOn(Ending look, UnitState state, long now)
     {
         var run = look.Run;
@@ -155,16 +168,18 @@ internal sealed class UnitRuns(GuardLog log)
 
         if (state.IsOver)
         {
-            // From now on systemd stops what the main process has left, and forgets how that ended. What it had to kill leaves a failed unit.
+            // Save the exit status now: after the release, systemd stops the leftover processes and discards the status. If it
+            // has to kill them, the unit becomes failed.
             look.Last ??= state;
             Systemd.Release(unit, state);
             state = Systemd.Read(unit);
         }
 
-        // While the machine goes down, systemd stops units in an order of its own, and this one may have ended long before its turn.
+        // During a shutdown, systemd stops units in its own order, and this one may have exited long before its turn.
         if (!state.IsInactive && !(state.IsOver && (look.Run.LeavesOthers || Systemd.ProcessesOf(unit).Count == 0)))
         {
-            // What is left of it still runs. systemd gives it a grace of its own, which neither a lease nor the grace before has room for.
+            // Leftover processes are still running. systemd would give them another grace period, which neither a lease nor an
+            // expired grace period allows.
             var leaseEnd = look.Run.IsLeased ? look.Run.Record.Run.LeaseEndBootMs : long.MaxValue;
             if ((look.Killed != FenceCause.None && !look.Run.LeavesOthers) || leaseEnd <= now)
             {
@@ -186,7 +201,7 @@ internal sealed class UnitRuns(GuardLog log)
     {
         if (_quietUntilBootMs == 0)
         {
-            log.Say($"systemd did not say how {_looks.Count} units ended and is asked again once a second: {silence.Message}");
+            log.Say($"systemd did not report the exit status of {_looks.Count} units; retrying once a second: {silence.Message}");
         }
     }
 
@@ -200,7 +215,7 @@ internal sealed class UnitRuns(GuardLog log)
 
         public long EndedBootMs { get; set; } = endedBootMs;
 
-        /// <summary>Its state when the main process had ended; null before it is known.</summary>
+        /// <summary>The unit's state when the main process exited, or null if not read yet.</summary>
         public UnitState? Last { get; set; }
 
         public long AtBootMs { get; set; }

@@ -3,11 +3,11 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Units;
 
 /// <summary>
-/// Units whose start has been asked for. A unit with settings of its own may run commands first, wait until its program is ready, or leave its program in the
-/// background, so nobody knows how long it takes. Only <see cref="UnitWatch"/> uses this.
+/// Tracks units that are starting. A unit with its own settings may run commands first, wait for readiness, or daemonize, so the
+/// start can take any amount of time. Used only by <see cref="UnitWatch"/>.
 /// </summary>
-/// <param name="started">Takes the pid of the main process.</param>
-/// <param name="failed">Takes the reason, or null when it was told to stop.</param>
+/// <param name="started">Called with the pid of the main process.</param>
+/// <param name="failed">Called with the reason, or with null if the run was asked to stop.</param>
 internal sealed class UnitStarts(Action<Run, int> started, Action<Run, string?> failed, GuardLog log)
 {
     private const int FirstPauseMs = 10;
@@ -15,7 +15,7 @@ internal sealed class UnitStarts(Action<Run, int> started, Action<Run, string?> 
 
     private readonly Dictionary<RunKey, Start> _starts = [];
 
-    /// <summary>When to look again, on CLOCK_BOOTTIME; null for never.</summary>
+    /// <summary>Time of the next poll on CLOCK_BOOTTIME, or null if none is needed.</summary>
     public long? NextBootMs => _starts.Count == 0 ? null : _starts.Values.Min(start => start.AtBootMs);
 
     public void Add(Run run) => _starts[run.Key] = new Start(run, BootClock.NowMs());
@@ -58,7 +58,12 @@ internal sealed class UnitStarts(Action<Run, int> started, Action<Run, string?> 
             return hasGone;
         }
 
-        var main = start.Run.IsWanted && !state.IsStarting && state.StartFailure is null ? state.IsRunning ? Systemd.MainOf(unit, state) : state.Pid : 0;
+        var main = 0;
+        if (start.Run.IsWanted && !state.IsStarting && state.StartFailure is null)
+        {
+            main = state.IsRunning ? Systemd.MainOf(unit, state) : state.Pid;
+        }
+
         if (main > 0)
         {
             started(start.Run, main);
@@ -67,21 +72,21 @@ internal sealed class UnitStarts(Action<Run, int> started, Action<Run, string?> 
 
         if (!start.Run.IsWanted || FailureOf(unit, state) is not null)
         {
-            (start.IsEnding, start.Failure) = (true, start.Run.IsWanted ? $"{unit} could not be started: {FailureOf(unit, state)}. systemd's own words: journalctl -u {unit} -n 20" : null);
+            (start.IsEnding, start.Failure) = (true, start.Run.IsWanted ? $"{unit} could not be started: {FailureOf(unit, state)}. For systemd's log: journalctl -u {unit} -n 20" : null);
             Systemd.Stop(unit);
         }
 
         return false;
     }
 
-    /// <summary>Null while it may still start.</summary>
-    private static string? FailureOf(string unit, UnitState state) => state.StartFailure ?? (state.IsInactive && !Systemd.IsLoaded(unit) ? "a condition under 'unit' does not hold" : null);
+    /// <summary>Returns null while the unit may still start.</summary>
+    private static string? FailureOf(string unit, UnitState state) => state.StartFailure ?? (state.IsInactive && !Systemd.IsLoaded(unit) ? "a condition under 'unit' is not met" : null);
 
     private void Say(Start start, GuardException silence)
     {
         if (!start.IsSilent)
         {
-            log.Say($"systemd did not say how {start.Run.Key} starts and is asked again: {silence.Message}");
+            log.Say($"systemd did not report the start of {start.Run.Key}; retrying: {silence.Message}");
         }
 
         start.IsSilent = true;
@@ -95,10 +100,10 @@ internal sealed class UnitStarts(Action<Run, int> started, Action<Run, string?> 
 
         public int PauseMs { get; set; } = FirstPauseMs;
 
-        /// <summary>Null when nobody wants it any more.</summary>
+        /// <summary>Null if the start was cancelled rather than failed.</summary>
         public string? Failure { get; set; }
 
-        /// <summary>Whether it was told to stop, and nothing else comes of it.</summary>
+        /// <summary>Whether the unit was told to stop, so that it can no longer start.</summary>
         public bool IsEnding { get; set; }
 
         public bool IsSilent { get; set; }

@@ -4,8 +4,8 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Guard.Units;
 
 /// <summary>
-/// Asks systemd how units do. It has a thread of its own, so that nothing else in the guard waits for systemd or its bus, leases least of all. What it learns it says on that
-/// thread.
+/// Polls systemd for the state of units. It has its own thread, so that nothing else in the guard, above all lease enforcement,
+/// waits for systemd or its bus. The callbacks run on that thread.
 /// </summary>
 internal sealed class UnitWatch
 {
@@ -18,10 +18,10 @@ internal sealed class UnitWatch
     private readonly Action<Run, GuardEnd> _over;
     private readonly GuardLog _log;
 
-    /// <param name="began">Takes a run and the pid of its main process, when it has started or has another one.</param>
-    /// <param name="failed">Takes a run that did not start and the reason, or null when it was told to stop.</param>
-    /// <param name="over">Takes a run that has ended.</param>
-    /// <param name="log">The guard's.</param>
+    /// <param name="began">Called with the pid of the main process when a run has started or its main process has
+    /// changed.</param>
+    /// <param name="failed">Called when a run did not start, with the reason, or with null if it was asked to stop.</param>
+    /// <param name="over">Called when a run has ended.</param>
     public UnitWatch(Action<Run, int> began, Action<Run, string?> failed, Action<Run, GuardEnd> over, GuardLog log)
     {
         (_began, _over, _log) = (began, over, log);
@@ -32,26 +32,28 @@ internal sealed class UnitWatch
     /// <summary>Adds a run whose unit was told to start.</summary>
     public void AddStart(Run run) => Do(() => _starts.Add(run));
 
-    /// <summary>Adds a run whose main process has ended.</summary>
+    /// <summary>Adds a run whose main process has exited.</summary>
     public void AddEnd(Run run, FenceCause killed)
     {
         var now = BootClock.NowMs();
         Do(() => _ended.Add(run, killed, now));
     }
 
-    /// <summary>Notes a unit that may have been started. It is ended as soon as systemd answers.</summary>
+    /// <summary>Records a unit that may or may not have been started. It is terminated as soon as systemd responds.</summary>
     public void Doubt(string unit)
     {
-        // At once: the next start may come while the thread waits for systemd.
+        // Record it immediately rather than through the queue, because the next start may come while the thread waits for
+        // systemd.
         _ended.Doubt(unit);
         Do(() => { });
     }
 
-    /// <summary>Whether a unit may still run that <see cref="Doubt"/> has noted. Waits for nothing.</summary>
+    /// <summary>Whether a unit recorded by <see cref="Doubt"/> may still be running. Never blocks.</summary>
     public bool IsInDoubt(string unit) => _ended.IsInDoubt(unit);
 
-    /// <summary>Waits for systemd.</summary>
-    /// <exception cref="GuardException">It is unknown whether an earlier start of the unit happened. A later one would be ended with it.</exception>
+    /// <summary>May block on systemd.</summary>
+    /// <exception cref="GuardException">It is unknown whether an earlier start of the unit happened. A new start would be
+    /// terminated together with it.</exception>
     public void RequireNoDoubt(string unit) => _ended.RequireNoDoubt(unit);
 
     private int QuietMs => (_ended.NextBootMs, _starts.NextBootMs) switch
@@ -65,7 +67,7 @@ internal sealed class UnitWatch
         while (true)
         {
             var order = Next();
-            _log.GoOnAfter("looking after units", () =>
+            _log.GoOnAfter("monitoring units", () =>
             {
                 order?.Invoke();
                 Look();
@@ -82,7 +84,7 @@ internal sealed class UnitWatch
         }
     }
 
-    /// <summary>Null when it is time to look.</summary>
+    /// <summary>Waits for the next queued action. Returns null when it is time to poll.</summary>
     private Action? Next()
     {
         lock (_orders)

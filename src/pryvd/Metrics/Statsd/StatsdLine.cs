@@ -3,27 +3,31 @@ using System.Text;
 
 namespace Pryvd.Metrics.Statsd;
 
-/// <summary>What a line does to a series.</summary>
+/// <summary>How a StatsD line changes a series.</summary>
 internal enum StatsdChange
 {
     /// <summary>Replaces the value.</summary>
     Set,
 
-    /// <summary>Changes a gauge by a difference.</summary>
+    /// <summary>Adds a signed delta to a gauge.</summary>
     Shift,
 
-    /// <summary>Counts up.</summary>
+    /// <summary>Increments a counter.</summary>
     Add,
 
-    /// <summary>One duration or size of many: how many there were and their sum are kept.</summary>
+    /// <summary>Records one observation of a duration or size. Only the count and sum are stored.</summary>
     Observe,
 }
 
-/// <summary>One line of StatsD: NAME:VALUE|TYPE, and as some clients write it, NAME:VALUE:VALUE|TYPE, with |@RATE and |#TAG:VALUE,... after that.</summary>
-/// <param name="Name">As Prometheus takes it, with the unit of times.</param>
-/// <param name="Value">The sum of all that the line stands for; of a gauge, what the last of its values makes of it.</param>
-/// <param name="Count">How many events the line stands for: more than one when it has several values, or when the client sends a sample.</param>
-/// <param name="Tags">In the order of their names, each once.</param>
+/// <summary>
+/// A parsed StatsD line: NAME:VALUE|TYPE or, from some clients, NAME:VALUE:VALUE|TYPE, optionally followed by |@RATE and
+/// |#TAG:VALUE,...
+/// </summary>
+/// <param name="Name">A valid Prometheus name. Timers get a unit suffix.</param>
+/// <param name="Value">The sum of all events that the line represents. For a gauge, the result after its last value.</param>
+/// <param name="Count">Number of events that the line represents: more than one if it has several values or a sample
+/// rate.</param>
+/// <param name="Tags">Sorted by name, without duplicates.</param>
 internal readonly record struct StatsdLine(string Name, StatsdChange Change, double Value, double Count, IReadOnlyList<(string Name, string Value)> Tags)
 {
     private const int LongestName = 200;
@@ -31,11 +35,13 @@ internal readonly record struct StatsdLine(string Name, StatsdChange Change, dou
     private const int LongestValue = 200;
     private const double Largest = 1e18;
 
-    /// <summary>Names of the daemon's own figures, and of labels that the daemon sets.</summary>
+    /// <summary>Name prefixes of the daemon's own metrics, and labels that the daemon sets.</summary>
     private static readonly string[] TakenNames = ["pryvd_", "process_"];
     private static readonly string[] TakenLabels = ["instance", "component", "node", "datacenter", "job"];
 
-    /// <returns>Null for anything else: sets and events, values that are no numbers, and what is too long.</returns>
+    /// <summary>
+    /// Returns null for unsupported lines: sets, events, non-numeric values, and names or tags that are too long.
+    /// </summary>
     public static StatsdLine? Parse(string line)
     {
         var parts = line.TrimEnd('\r').Split('|');
@@ -58,14 +64,14 @@ internal readonly record struct StatsdLine(string Name, StatsdChange Change, dou
         };
     }
 
-    /// <summary>Its last value counts, and the differences after that: those with a sign.</summary>
+    /// <summary>Combines the last absolute value with the signed deltas that follow it.</summary>
     private static StatsdLine Gauge(string name, string[] words, double[] values, IReadOnlyList<(string Name, string Value)> tags)
     {
         var last = Array.FindLastIndex(words, word => word[0] is not ('+' or '-'));
         return new StatsdLine(name, last < 0 ? StatsdChange.Shift : StatsdChange.Set, values[Math.Max(0, last)..].Sum(), 1, tags);
     }
 
-    /// <summary>Null when one of them is none.</summary>
+    /// <summary>Returns null if any token is not a number.</summary>
     private static double[]? Numbers(string[] words)
     {
         var numbers = words.Select(Number).ToList();
@@ -75,7 +81,16 @@ internal readonly record struct StatsdLine(string Name, StatsdChange Change, dou
     private static double? Number(string text) =>
         double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) && Math.Abs(value) <= Largest ? value : null;
 
-    private static double? Weigh(string? rate) => rate is null ? 1 : Number(rate[1..]) is > 1e-6 and <= 1 and var share ? 1 / share : null;
+    private static double? Weigh(string? rate)
+    {
+        if (rate is null)
+        {
+            return 1;
+        }
+
+        var share = Number(rate[1..]);
+        return share is > 1e-6 and <= 1 ? 1 / share : null;
+    }
 
     private static IReadOnlyList<(string Name, string Value)>? TagsOf(string? text)
     {
@@ -97,7 +112,9 @@ internal readonly record struct StatsdLine(string Name, StatsdChange Change, dou
         return tags.Count > MostTags || tags.Any(tag => tag.Key.Length > LongestName || tag.Value.Length > LongestValue) ? null : [.. tags.Select(tag => (tag.Key, tag.Value))];
     }
 
-    /// <summary>Letters, digits and _ stay; a name does not begin with a digit.</summary>
+    /// <summary>
+    /// Replaces everything except letters and digits with an underscore, and prefixes one if the name starts with a digit.
+    /// </summary>
     private static string Clean(string name)
     {
         var text = new StringBuilder(name.Length + 1);

@@ -10,12 +10,14 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Metrics.Statsd;
 
-/// <summary>Takes StatsD lines from this machine. The address that a line was sent to says which instance sent it.</summary>
+/// <summary>
+/// Receives StatsD lines from this machine. The destination address of a datagram identifies the instance that sent it.
+/// </summary>
 internal sealed class StatsdPort : IAsyncDisposable
 {
     public const int LargestDatagram = 64 * 1024;
 
-    /// <summary>At most so many datagrams are read in a window; the kernel drops the others.</summary>
+    /// <summary>Rate limit for reading datagrams. The kernel drops the excess.</summary>
     private const int MostAtOnce = 2_000;
     private static readonly TimeSpan Window = TimeSpan.FromMilliseconds(100);
 
@@ -34,13 +36,14 @@ internal sealed class StatsdPort : IAsyncDisposable
         _reading = Task.Run(ReadAsync);
     }
 
+    /// <summary>Binds the UDP port and starts receiving.</summary>
     /// <exception cref="StartupException">The port cannot be bound.</exception>
     public static StatsdPort Open(int port, NodeHost host, StatsdSeries series)
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
         try
         {
-            // All addresses of the loopback device, and nothing from other machines.
+            // Binding to the loopback device accepts all of its addresses and nothing from other machines.
             const int solSocket = 1;
             const int bindToDevice = 25;
             socket.SetRawSocketOption(solSocket, bindToDevice, "lo\0"u8);
@@ -51,7 +54,7 @@ internal sealed class StatsdPort : IAsyncDisposable
         catch (SocketException taken)
         {
             socket.Dispose();
-            throw new StartupException($"The StatsD port {port} cannot be bound: {taken.Message}. Stop what uses it, or choose another with --statsd.", taken);
+            throw new StartupException($"The StatsD port {port} cannot be bound: {taken.Message}. Stop the process that uses it, or choose another port with --statsd.", taken);
         }
     }
 
@@ -80,7 +83,7 @@ internal sealed class StatsdPort : IAsyncDisposable
         }
         catch (Exception closed) when (closed is ObjectDisposedException or SocketException { SocketErrorCode: SocketError.OperationAborted })
         {
-            // The daemon stops.
+            // The daemon is shutting down.
         }
     }
 

@@ -2,20 +2,21 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Metrics.Statsd;
 
-/// <summary>What the instances of this node said in StatsD, as figures. Thread-safe.</summary>
+/// <summary>The metrics that this node's instances sent over StatsD. Thread-safe.</summary>
 internal sealed class StatsdSeries
 {
-    /// <summary>For each instance, so that none takes the room of others.</summary>
+    /// <summary>The limit is per instance, so that one instance cannot crowd out the others.</summary>
     public const int MostForOne = 1_000;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<InstanceId, Dictionary<Key, double>> _instances = [];
 
-    /// <summary>Lines since the daemon started: those that count, and those that say nothing or are too many.</summary>
+    /// <summary>Lines since the daemon started: accepted ones, and those rejected as invalid or over the limit.</summary>
     public (long Taken, long Refused) Lines { get; private set; }
 
-    /// <param name="instance">Who said it.</param>
-    /// <param name="line">Null for one that could not be read.</param>
+    /// <summary>Applies a line to the series of an instance.</summary>
+    /// <param name="instance">The sender.</param>
+    /// <param name="line">Null if the line could not be parsed.</param>
     public void Take(InstanceId instance, StatsdLine? line)
     {
         lock (_gate)
@@ -25,7 +26,7 @@ internal sealed class StatsdSeries
         }
     }
 
-    /// <summary>A line of nobody who is known here.</summary>
+    /// <summary>Counts a line that came from no known local instance.</summary>
     public void Refuse()
     {
         lock (_gate)
@@ -34,7 +35,7 @@ internal sealed class StatsdSeries
         }
     }
 
-    /// <summary>Forgets the instances that are not here any more.</summary>
+    /// <summary>Drops the series of instances that are no longer on this node.</summary>
     public void Keep(IReadOnlySet<InstanceId> here)
     {
         lock (_gate)
@@ -57,11 +58,14 @@ internal sealed class StatsdSeries
         return [.. all.GroupBy(series => series.Key.Name).OrderBy(family => family.Key, StringComparer.Ordinal).Select(family => FigureOf(family.Key, [.. family]))];
     }
 
-    /// <summary>All series of a name have one kind and the same labels, whatever the instances say; an empty label is none.</summary>
+    /// <summary>
+    /// Gives all series of a name the same kind and label names, even if instances disagree. An empty label value means that the
+    /// label is absent.
+    /// </summary>
     private static Figure FigureOf(string name, List<(InstanceId Instance, Key Key, double Value)> family)
     {
         string[] tags = [.. family.SelectMany(series => series.Key.Tags.Select(tag => tag.Name)).Distinct().Order(StringComparer.Ordinal)];
-        return new Figure(name, family[0].Key.Kind, "Said by components in StatsD.", ["instance", "component", .. tags],
+        return new Figure(name, family[0].Key.Kind, "Sent by components over StatsD.", ["instance", "component", .. tags],
         [
             .. family.Select(series => new Sample(
                 series.Value, [series.Instance.ToString(), series.Instance.Component, .. tags.Select(tag => series.Key.Tags.FirstOrDefault(own => own.Name == tag).Value ?? "")])),
@@ -99,7 +103,9 @@ internal sealed class StatsdSeries
         return series;
     }
 
-    /// <summary>Equal by name and tags: an instance has one series of a name, whatever kind it says next.</summary>
+    /// <summary>
+    /// Equality ignores the kind, so an instance has one series per name and tags even if it later sends another kind.
+    /// </summary>
     private sealed record Key(string Name, FigureKind Kind, IReadOnlyList<(string Name, string Value)> Tags)
     {
         public bool Equals(Key? other) => other is not null && Name == other.Name && Tags.SequenceEqual(other.Tags);

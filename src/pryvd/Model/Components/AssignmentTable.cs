@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>All assignments by instance, and the instances of each node; immutable.</summary>
+/// <summary>An immutable table of all assignments, indexed by instance and by node.</summary>
 public sealed record AssignmentTable
 {
     public static readonly AssignmentTable Empty = new();
@@ -16,22 +16,22 @@ public sealed record AssignmentTable
 
     public int Count { get; private init; }
 
-    /// <summary>In the order of their instances.</summary>
+    /// <summary>All assignments, sorted by instance id.</summary>
     public IEnumerable<Assignment> All => ByComponent.Values.SelectMany(instances => instances.Values);
 
     public Assignment? Find(InstanceId instance) => InstancesOf(instance.Component).GetValueOrDefault(KeyOf(instance));
 
-    /// <summary>The copies of one instance, in their order.</summary>
+    /// <summary>Returns the assignments of all copies of an instance, sorted by copy number.</summary>
     public IEnumerable<Assignment> CopiesOf(InstanceId instance) =>
         Enumerable.Range(0, ComponentSpec.MaxReplicas).Select(copy => Find(instance with { Copy = copy })).OfType<Assignment>();
 
-    /// <summary>The copy that takes writes; the instance itself where it has no other copies.</summary>
+    /// <summary>Returns the copy that accepts writes: the primary, or the instance itself if it has no replicas.</summary>
     public Assignment? ServingOf(InstanceId instance) => PrimaryOf(instance) ?? (Find(instance.First) is { Role: InstanceRole.Alone } alone ? alone : null);
 
-    /// <summary>The copy that takes writes, or null.</summary>
+    /// <summary>Returns the primary copy, or null.</summary>
     public Assignment? PrimaryOf(InstanceId instance) => CopiesOf(instance).FirstOrDefault(item => item.Role == InstanceRole.Primary);
 
-    /// <summary>Those of one component, in the order of their ordinals.</summary>
+    /// <summary>Returns the assignments of a component, sorted by ordinal.</summary>
     public IEnumerable<Assignment> Of(string component) => InstancesOf(component).Values;
 
     public IEnumerable<Assignment> On(NodeId node) => ByNode.GetValueOrDefault(node, ImmutableSortedSet<InstanceId>.Empty).Select(id => Find(id)!);

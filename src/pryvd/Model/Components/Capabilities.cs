@@ -2,12 +2,12 @@ using System.Collections.Immutable;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>Rights of root that a program can have without being root; see capabilities(7).</summary>
+/// <summary>Linux capabilities, which give a non-root process individual root privileges. See capabilities(7).</summary>
 public static class Capabilities
 {
     private const string Prefix = "CAP_";
 
-    /// <summary>As the kernel numbers them, from 0.</summary>
+    /// <summary>The index of each name is the kernel's number for the capability.</summary>
     public static readonly ImmutableArray<string> All =
     [
         "CHOWN", "DAC_OVERRIDE", "DAC_READ_SEARCH", "FOWNER", "FSETID", "KILL", "SETGID", "SETUID", "SETPCAP", "LINUX_IMMUTABLE", "NET_BIND_SERVICE",
@@ -16,9 +16,9 @@ public static class Capabilities
         "MAC_ADMIN", "SYSLOG", "WAKE_ALARM", "BLOCK_SUSPEND", "AUDIT_READ", "PERFMON", "BPF", "CHECKPOINT_RESTORE",
     ];
 
-    /// <summary>Without the prefix that the kernel's own names have, and in capitals.</summary>
+    /// <summary>Converts a name to upper case and removes the CAP_ prefix.</summary>
     public static string Name(string text) => text.ToUpperInvariant() is var name && name.StartsWith(Prefix, StringComparison.Ordinal) ? name[Prefix.Length..] : name;
 
-    /// <summary>One bit for each.</summary>
+    /// <summary>Returns the kernel's bit mask for the capabilities.</summary>
     public static ulong Mask(IEnumerable<string> names) => names.Aggregate(0UL, (mask, name) => mask | (1UL << All.IndexOf(name)));
 }

@@ -1,8 +1,8 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Variables of the cluster in component files: <c>${var.KEY}</c> in commands, environment and command checks is the value that
-/// <c>pryvd var resolve</c> shows for the component on the node of the instance.
+/// References to cluster variables in component files. In commands, environment values and command checks, <c>${var.KEY}</c>
+/// expands to the value that <c>pryvd var resolve</c> shows for the component on the instance's node.
 /// </summary>
 public static class ClusterVariables
 {
@@ -10,17 +10,17 @@ public static class ClusterVariables
 
     public static bool IsName(string name) => name.StartsWith(Prefix, StringComparison.Ordinal) && Names.IsKey(name[Prefix.Length..]);
 
-    /// <summary>The keys that the spec names, each once.</summary>
+    /// <summary>Returns the distinct keys that the spec references.</summary>
     public static IReadOnlyList<string> KeysOf(ComponentSpec spec) =>
     [
         .. TextsOf(spec).Where(text => text.Contains("${" + Prefix, StringComparison.Ordinal))
             .SelectMany(Placeholders.NamesIn).Where(IsName).Select(name => name[Prefix.Length..]).Distinct(StringComparer.Ordinal),
     ];
 
-    /// <summary>What is said where a variable has no value.</summary>
+    /// <summary>Returns the error message for a variable that is not set.</summary>
     public static string Unset(string key, string component, string node) => $"variable {key} is not set for {component} on node {node}; '{SecretNames.CommandFor(key)}' sets it for all";
 
-    /// <summary>All texts of the spec that may name variables.</summary>
+    /// <summary>Returns all strings of the spec that may reference variables.</summary>
     public static IEnumerable<string> TextsOf(ComponentSpec spec) => spec.Command
         .Concat(spec.Container.SelectMany(setting => setting.Value.Where(text => ContainerSettings.MayName(setting.Key, text))))
         .Concat(spec.Environment.Values)

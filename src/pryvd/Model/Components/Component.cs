@@ -2,45 +2,48 @@ using Pryv.Consensus;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>A component as the cluster remembers it.</summary>
+/// <summary>The cluster's record of a component.</summary>
 public sealed record Component
 {
     public string Name => Spec.Name;
 
     public required ComponentSpec Spec { get; init; }
 
-    /// <summary>The spec as canonical JSON: equal text is an equal spec.</summary>
+    /// <summary>The spec as canonical JSON, so that equal text means an equal spec.</summary>
     public required string SpecJson { get; init; }
 
-    /// <summary>Counts the specs that it has had, from 1.</summary>
+    /// <summary>The version of the spec, starting at 1.</summary>
     public required long Version { get; init; }
 
-    /// <summary>The version since which its instances run the same (<see cref="RunPart"/>); at most <see cref="Version"/>.</summary>
+    /// <summary>
+    /// The version since which the runtime settings are unchanged (<see cref="RunPart"/>). Never greater than
+    /// <see cref="Version"/>.
+    /// </summary>
     public required long RunVersion { get; init; }
 
-    /// <summary>Nothing of it shall run; its homes stay.</summary>
+    /// <summary>If true, no instance runs, but the homes are kept.</summary>
     public required bool Stopped { get; init; }
 
-    /// <summary>It goes: its instances are stopped and removed, then the record is.</summary>
+    /// <summary>The component is being deleted: its instances are stopped and removed, and then this record is removed.</summary>
     public required bool Deleting { get; init; }
 
-    /// <summary>What becomes of its data when it is gone.</summary>
+    /// <summary>What happens to the component's data after deletion.</summary>
     public LeftData LeftData { get; init; } = LeftData.Stays;
 
-    /// <summary>Index of the command that deleted all data that it had before; 0 for none.</summary>
+    /// <summary>Index of the command that purged all of the component's earlier data, or 0.</summary>
     public long EmptyFrom { get; init; }
 
     public UpdateState Update { get; init; } = UpdateState.None;
 
-    /// <summary>Index of the command that asked for its restart, one instance after the other; 0 for never.</summary>
+    /// <summary>Index of the command that last requested a rolling restart, or 0.</summary>
     public long RestartFrom { get; init; }
 
-    /// <summary>The run version whose hook <c>release</c> has run, or needed not to; 0 for none.</summary>
+    /// <summary>The run version whose <c>release</c> hook has run or was not needed, or 0.</summary>
     public long Released { get; init; }
 
-    /// <summary>Whether the hook of the present version is still to run.</summary>
+    /// <summary>True if the release hook of the current version has yet to run.</summary>
     public bool IsToRelease => Spec.Hooks.ContainsKey(HookNames.Release) && Released != RunVersion;
 
-    /// <summary>Index of the command that changed it last.</summary>
+    /// <summary>Index of the command that last changed this record.</summary>
     public required LogIndex Changed { get; init; }
 }

@@ -2,12 +2,12 @@ using System.Collections.Immutable;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>What shall run, where, and how it does.</summary>
+/// <summary>The components, their assignments to nodes, and the statuses of their instances.</summary>
 public sealed record ComponentTables
 {
     public static readonly ComponentTables Empty = new();
 
-    /// <summary>By name.</summary>
+    /// <summary>Components by name.</summary>
     public ImmutableSortedDictionary<string, Component> Components { get; init; } =
         ImmutableSortedDictionary.Create<string, Component>(StringComparer.Ordinal);
 
@@ -15,34 +15,39 @@ public sealed record ComponentTables
 
     public ImmutableSortedDictionary<InstanceId, InstanceStatus> Statuses { get; init; } = ImmutableSortedDictionary<InstanceId, InstanceStatus>.Empty;
 
-    /// <summary>Components that are gone, by name: their versions are never used twice.</summary>
+    /// <summary>Deleted components by name, kept so that version numbers are never reused.</summary>
     public ImmutableSortedDictionary<string, DeletedComponent> Deleted { get; init; } =
         ImmutableSortedDictionary.Create<string, DeletedComponent>(StringComparer.Ordinal);
 
-    /// <summary>Homes that were made before this index belong to data of the component that was purged; 0 for none.</summary>
+    /// <summary>Returns the index before which the component's homes belong to purged data, or 0.</summary>
     public long EmptyFrom(string component) => Components.GetValueOrDefault(component)?.EmptyFrom ?? Deleted.GetValueOrDefault(component)?.EmptyFrom ?? 0;
 
-    /// <summary>Present and former versions, as far as they are kept.</summary>
+    /// <summary>The current and retained previous versions of components.</summary>
     public VersionTable Versions { get; init; } = VersionTable.Empty;
 
-    /// <summary>Data of removed instances.</summary>
+    /// <summary>Data left behind by removed instances.</summary>
     public ImmutableSortedDictionary<InstanceId, LeftHome> LeftHomes { get; init; } = ImmutableSortedDictionary<InstanceId, LeftHome>.Empty;
 
-    /// <summary>Planned stops that are under way: for so many milliseconds longer the node's instances are its own.</summary>
+    /// <summary>
+    /// Grace periods of planned stops in progress: the extra milliseconds for which a node keeps its instances.
+    /// </summary>
     public ImmutableDictionary<NodeId, long> Graces { get; init; } = ImmutableDictionary<NodeId, long>.Empty;
 
-    /// <summary>Whether both say what shall run and where; how it does may differ.</summary>
+    /// <summary>Returns true if components, assignments and grace periods are unchanged. Statuses may differ.</summary>
     public bool OrdersTheSameAs(ComponentTables other) =>
         ReferenceEquals(Components, other.Components) && ReferenceEquals(Assignments, other.Assignments) && ReferenceEquals(Graces, other.Graces);
 
-    /// <summary>The status of the instance under its present assignment, or null when nothing of it was said yet.</summary>
+    /// <summary>Returns the instance's status under its current assignment, or null if none has been reported yet.</summary>
     public InstanceStatus? StatusOf(Assignment assignment) =>
         Statuses.TryGetValue(assignment.Instance, out var status) && status.Generation == assignment.Generation ? status : null;
 
-    /// <summary>Whether it does what was ordered last: that runs and is healthy, or has run once and is done.</summary>
+    /// <summary>
+    /// Returns true if the instance is healthy in the version and restart that were last assigned, or has completed its single
+    /// run.
+    /// </summary>
     public bool IsWell(Assignment held) => StatusOf(held) is { } status
         && (RunOnce.IsDone(held, status) || (status.State == InstanceState.Healthy && status.SpecVersion == held.RunVersion && status.Restart == held.Restart));
 
-    /// <summary>Whether it serves now, in whichever version it runs.</summary>
+    /// <summary>Returns true if the instance should run and is healthy, in any version.</summary>
     public bool IsServing(Assignment held) => held.Wanted && StatusOf(held)?.State == InstanceState.Healthy;
 }

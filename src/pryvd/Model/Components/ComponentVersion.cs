@@ -1,41 +1,41 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>What became of a version of a component.</summary>
+/// <summary>The outcome of a component version.</summary>
 public enum VersionFate
 {
-    /// <summary>It is the present one, or another one came before it ran.</summary>
+    /// <summary>The version is current, or was superseded before it ran.</summary>
     Open,
 
-    /// <summary>It ran and was healthy.</summary>
+    /// <summary>The version ran and was healthy.</summary>
     Ran,
 
-    /// <summary>Its update failed, and an earlier version came back.</summary>
+    /// <summary>The update to this version failed and was rolled back.</summary>
     Failed,
 }
 
-/// <summary>A version of a component as its history keeps it.</summary>
+/// <summary>An entry in a component's version history.</summary>
 public sealed record ComponentVersion
 {
     public required string Component { get; init; }
 
     public required long Version { get; init; }
 
-    /// <summary>As <see cref="Component.SpecJson"/>.</summary>
+    /// <summary>The spec as canonical JSON, as in <see cref="Component.SpecJson"/>.</summary>
     public required string SpecJson { get; init; }
 
-    /// <summary>When it was put, in the cluster's time; 0 when it is older than the history.</summary>
+    /// <summary>Cluster time at which the version was submitted, or 0 if it predates the history.</summary>
     public required long TimeMs { get; init; }
 
-    /// <summary>Who put it; without a node when it is older than the history.</summary>
+    /// <summary>The actor that submitted the version. Its node is empty if the version predates the history.</summary>
     public required Actor Actor { get; init; }
 
     public required string Cause { get; init; }
 
     public VersionFate Fate { get; init; } = VersionFate.Open;
 
-    /// <summary>Why it failed.</summary>
+    /// <summary>The reason why the version failed.</summary>
     public string Reason { get; init; } = "";
 
-    /// <summary>Read from the text at the first use, since most versions are never looked at again.</summary>
+    /// <summary>Parsed on first use, because most versions are never read again.</summary>
     public ComponentSpec Spec => field ??= Components.SpecJson.Read(SpecJson);
 }

@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>The lower-case words under which states and choices of components are stored, shown and asked for.</summary>
+/// <summary>The lower-case names of component states and options, as used in storage, output and requests.</summary>
 public static class ComponentWords
 {
     public static string Word(this InstanceState state) => Of<InstanceState>.All[(int)state];
@@ -36,7 +36,7 @@ public static class ComponentWords
     public static string WordOf<T>(T value)
         where T : struct, Enum => Of<T>.All[Array.IndexOf(Of<T>.Values, value)];
 
-    /// <summary>All words of the enumeration, in the order of its values.</summary>
+    /// <summary>Returns all names of the enum, in the order of its values.</summary>
     public static IReadOnlyList<string> All<T>()
         where T : struct, Enum => Of<T>.All;
 
@@ -48,7 +48,7 @@ public static class ComponentWords
         return position >= 0;
     }
 
-    /// <summary><c>CrashLoop</c> is <c>crash_loop</c>.</summary>
+    /// <summary>Converts <c>CrashLoop</c> to <c>crash_loop</c>.</summary>
     private static string Snake(string name) =>
         string.Concat(name.Select((letter, at) => (at > 0 && char.IsAsciiLetterUpper(letter) ? "_" : "") + char.ToLowerInvariant(letter)));
 

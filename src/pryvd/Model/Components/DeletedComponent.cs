@@ -2,30 +2,49 @@ using Pryv.Consensus;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>A component that is gone, remembered so that it can be brought back, and so that one of the same name goes on counting its versions.</summary>
-/// <param name="Version">The last that it had.</param>
-/// <param name="Deleted">Index of the command that removed it.</param>
+/// <summary>
+/// The record of a deleted component, kept so that it can be restored and so that a new component of the same name continues its
+/// version numbers.
+/// </summary>
+/// <param name="Version">The component's last version.</param>
+/// <param name="Deleted">Index of the command that removed the component.</param>
 public sealed record DeletedComponent(string Name, long Version, LogIndex Deleted)
 {
-    /// <summary>Whether it was stopped. It comes back as it was.</summary>
+    /// <summary>Whether the component was stopped. It is restored in the same state.</summary>
     public bool Stopped { get; init; }
 
-    /// <summary>Until when its data and versions stay, in the cluster's time; 0 for ever, and for what is purged.</summary>
+    /// <summary>
+    /// Cluster time until which the data and versions are retained. 0 if they are retained forever or were purged.
+    /// </summary>
     public long EndsMs { get; init; }
 
-    /// <summary>As <see cref="Component.EmptyFrom"/>.</summary>
+    /// <summary>See <see cref="Component.EmptyFrom"/>.</summary>
     public long EmptyFrom { get; init; }
 
-    public LeftData LeftData => EmptyFrom >= Deleted.Value ? LeftData.Purged : EndsMs > 0 ? LeftData.Expires : LeftData.Stays;
+    public LeftData LeftData
+    {
+        get
+        {
+            if (EmptyFrom >= Deleted.Value)
+            {
+                return LeftData.Purged;
+            }
+
+            return EndsMs > 0 ? LeftData.Expires : LeftData.Stays;
+        }
+    }
 }
 
-/// <summary>What becomes of the data of a deleted component, and of its versions.</summary>
+/// <summary>What happens to the data and versions of a deleted component.</summary>
 public enum LeftData
 {
-    /// <summary>It stays until somebody deletes it. So it was until 0.3, and nobody who was not told otherwise loses anything.</summary>
+    /// <summary>
+    /// The data is kept until an operator deletes it. This was the behaviour up to 0.3, so data is never lost without prior
+    /// notice.
+    /// </summary>
     Stays,
 
-    /// <summary>It stays for a time, within which the component can be brought back.</summary>
+    /// <summary>The data is kept for a limited time, during which the component can be restored.</summary>
     Expires,
 
     Purged,

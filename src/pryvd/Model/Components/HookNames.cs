@@ -1,6 +1,8 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>The hooks that a component may have. Exit code 0 is success; any other one undoes what the hook was run for.</summary>
+/// <summary>
+/// The hooks that a component may define. Exit code 0 means success. Any other code rolls back the operation that ran the hook.
+/// </summary>
 public static class HookNames
 {
     public const string Freeze = "freeze";
@@ -18,22 +20,22 @@ public static class HookNames
     public const string CheckRestore = "check_restore";
     public const string Release = "release";
 
-    /// <summary>Each with what it is for.</summary>
+    /// <summary>All hooks with their descriptions.</summary>
     public static readonly IReadOnlyList<(string Name, string Meaning)> All =
     [
-        (Freeze, "Writes are refused or held until thaw: those of PRYVD_USER, or all when it is not set."),
-        (Thaw, "Writes go on. It runs whatever became of the operation, also when freeze failed."),
+        (Freeze, "Rejects or blocks writes until thaw: those of PRYVD_USER, or all if it is not set."),
+        (Thaw, "Resumes writes. It runs whatever the outcome of the operation, even if freeze failed."),
         (Export, "Writes the data of PRYVD_USER to standard output."),
-        (Import, "Reads from standard input what export wrote, in place of what there is of PRYVD_USER."),
-        (Verify, "Prints what sums up the data of PRYVD_USER; two instances must print the same."),
+        (Import, "Reads the output of export from standard input and replaces the data of PRYVD_USER with it."),
+        (Verify, "Prints a checksum or summary of the data of PRYVD_USER. Both instances must print the same."),
         (Delete, "Deletes the data of PRYVD_USER here, if there is any."),
-        (Users, "Prints the users whom the instance has, one a line, so that the cluster knows where they live. It may print some, and go on after PRYVD_SINCE the next time."),
-        (Follow, "Copies from the primary from now on."),
-        (Promote, "Is the primary from now on."),
-        (Demote, "Is not the primary any more."),
-        (Position, "Prints how much of the data is here, as a number that only grows."),
-        (Backup, "Writes a copy of the instance's data to the empty folder PRYVD_BACKUP, which is saved in place of the data itself."),
+        (Users, "Prints the instance's users, one per line, so that the cluster knows where they are. It may print a partial list and continue after PRYVD_SINCE the next time."),
+        (Follow, "Starts replicating from the primary."),
+        (Promote, "Makes this copy the primary."),
+        (Demote, "Makes this copy stop being the primary."),
+        (Position, "Prints the replication position of this copy, as a number that only increases."),
+        (Backup, "Writes a copy of the instance's data to the empty folder PRYVD_BACKUP, which is backed up instead of the data folder."),
         (CheckRestore, "Succeeds when the restored data in PRYVD_DATA can be used."),
-        (Release, "Runs once for each version, in that version, before it takes the place of the one before. If it fails, nothing is replaced."),
+        (Release, "Runs once per version, using the new version, before it replaces the previous one. If it fails, nothing is replaced."),
     ];
 }

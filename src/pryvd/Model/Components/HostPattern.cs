@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>Host names of routes that stand for several: *.example for all below it, {user}.example for each user, and those with the number of an instance.</summary>
+/// <summary>
+/// Route host names that stand for several names: *.example for all subdomains, {user}.example for one name per user, and names
+/// that contain an instance's ordinal.
+/// </summary>
 public static class HostPattern
 {
     private const string Ordinal = "${PRYVD_ORDINAL}";
@@ -11,22 +14,22 @@ public static class HostPattern
 
     public static bool Is(string host) => host.Contains(Ordinal, StringComparison.Ordinal) || IsOfUsers(host) || host.StartsWith(Any, StringComparison.Ordinal);
 
-    /// <summary>Whether each user has a name there, which leads to where the user lives.</summary>
+    /// <summary>Returns true if the pattern gives each user a name, which routes to that user's instance.</summary>
     public static bool IsOfUsers(string host) => host.StartsWith(User, StringComparison.Ordinal);
 
-    /// <summary>The name that one instance has.</summary>
+    /// <summary>Returns the host name of one instance.</summary>
     public static string Of(string host, InstanceId instance) => host.Replace(Ordinal, instance.Ordinal.ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal);
 
-    /// <summary>One of the names that it stands for.</summary>
+    /// <summary>Returns an example of a name that the pattern matches.</summary>
     public static string Example(string host) => Of(Served(host), default) is var one && one.StartsWith(Any, StringComparison.Ordinal) ? "x." + one[Any.Length..] : one;
 
-    /// <summary>As proxies and DNS write it: names of users are like any other below.</summary>
+    /// <summary>Returns the form used by proxies and DNS, in which a per-user pattern is an ordinary wildcard.</summary>
     public static string Served(string host) => IsOfUsers(host) ? Any + host[User.Length..] : host;
 
-    /// <summary>The name below which all are that it stands for; the name itself where it is one.</summary>
+    /// <summary>Returns the parent domain of a wildcard or per-user pattern, or the host itself otherwise.</summary>
     public static string Zone(string host) => Served(host) is var served && served.StartsWith(Any, StringComparison.Ordinal) ? served[Any.Length..] : host;
 
-    /// <summary>The patterns that a name may be meant by, the closest first.</summary>
+    /// <summary>Returns the wildcard patterns that could match a name, most specific first.</summary>
     public static IEnumerable<string> Above(string name)
     {
         for (var dot = name.IndexOf('.', StringComparison.Ordinal); dot >= 0; dot = name.IndexOf('.', dot + 1))

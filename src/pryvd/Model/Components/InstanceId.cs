@@ -3,32 +3,38 @@ using System.Globalization;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// One numbered instance of a component, written <c>core/0</c>, or a further copy of it, written <c>core/0.1</c>. Sorts by component, then by number,
-/// then by copy.
+/// Identifies a numbered instance of a component, written <c>core/0</c>, or an additional copy of it, written <c>core/0.1</c>.
+/// Sorts by component, ordinal and copy.
 /// </summary>
-/// <param name="Copy">0 for the first copy, which is the only one where there are no replicas.</param>
+/// <param name="Copy">0 for the first copy, which is the only one if there are no replicas.</param>
 public readonly record struct InstanceId(string Component, int Ordinal, int Copy = 0) : IComparable<InstanceId>
 {
-    // Null in place of the empty text, so that the default is equal to one without a part.
+    // Null instead of an empty string, so that the default value equals an id without a part.
     private readonly string? _part;
 
-    /// <summary>Name of one of the programs that make up the instance, written <c>core/0/db</c>; empty for all of them. Only its own node runs parts on their own.</summary>
+    /// <summary>
+    /// The name of one part of the instance, written <c>core/0/db</c>, or empty for the whole instance. Only the instance's own
+    /// node handles parts individually.
+    /// </summary>
     public string Part { get => _part ?? ""; init => _part = value.Length == 0 ? null : value; }
 
     /// <summary>The instance that a part belongs to.</summary>
     public InstanceId Whole => this with { Part = "" };
 
-    /// <summary>Ordinal and copy in one number, as messages and the guard have it. The first copy has the ordinal itself.</summary>
+    /// <summary>
+    /// Ordinal and copy encoded in one number, as used in messages and by the guard. For the first copy it equals the ordinal.
+    /// </summary>
     public int Number => Ordinal + (Copy * ComponentSpec.MaxCount);
 
-    /// <summary>The first copy.</summary>
+    /// <summary>The id of the first copy.</summary>
     public InstanceId First => this with { Copy = 0 };
 
-    /// <summary>What comes after the component's name: <c>0</c> or <c>0.1</c>.</summary>
+    /// <summary>The text after the component name, such as <c>0</c> or <c>0.1</c>.</summary>
     public string Suffix => Copy == 0 ? Text(Ordinal) : $"{Text(Ordinal)}.{Text(Copy)}";
 
+    /// <summary>Creates an id from an encoded number.</summary>
     /// <param name="component">Name of the component.</param>
-    /// <param name="number">As <see cref="Number"/>; it may be wrong, since it comes from elsewhere.</param>
+    /// <param name="number">A value of <see cref="Number"/>. It is external input and may be invalid.</param>
     public static InstanceId Of(string component, int number) => number < ComponentSpec.MaxCount
         ? new InstanceId(component, number)
         : new InstanceId(component, number % ComponentSpec.MaxCount, number / ComponentSpec.MaxCount);
@@ -43,7 +49,7 @@ public readonly record struct InstanceId(string Component, int Ordinal, int Copy
         return isId;
     }
 
-    /// <summary>The same, and with a part after it.</summary>
+    /// <summary>Like <see cref="TryParse"/>, but also accepts a trailing part name.</summary>
     public static bool TryParseWithPart(string text, out InstanceId id)
     {
         var end = text.LastIndexOf('/');
@@ -56,15 +62,27 @@ public readonly record struct InstanceId(string Component, int Ordinal, int Copy
         return TryParse(text, out id);
     }
 
-    public int CompareTo(InstanceId other) =>
-        string.CompareOrdinal(Component, other.Component) is var order and not 0 ? order
-        : Ordinal.CompareTo(other.Ordinal) is var number and not 0 ? number
-        : Copy.CompareTo(other.Copy) is var copy and not 0 ? copy
-        : string.CompareOrdinal(Part, other.Part);
+    public int CompareTo(InstanceId other)
+    {
+        var byComponent = string.CompareOrdinal(Component, other.Component);
+        if (byComponent != 0)
+        {
+            return byComponent;
+        }
+
+        var byOrdinal = Ordinal.CompareTo(other.Ordinal);
+        if (byOrdinal != 0)
+        {
+            return byOrdinal;
+        }
+
+        var byCopy = Copy.CompareTo(other.Copy);
+        return byCopy != 0 ? byCopy : string.CompareOrdinal(Part, other.Part);
+    }
 
     public override string ToString() => _part is null ? $"{Component}/{Suffix}" : $"{Component}/{Suffix}/{_part}";
 
-    /// <summary>A number as it is written; -1 for anything else.</summary>
+    /// <summary>Parses a number in canonical form, without leading zeros. Returns -1 for any other text.</summary>
     private static int Read(ReadOnlySpan<char> text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && Text(number).AsSpan().SequenceEqual(text) ? number : -1;
 

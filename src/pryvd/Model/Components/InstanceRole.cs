@@ -1,14 +1,14 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>What a copy is among the copies of its instance.</summary>
+/// <summary>The role of a copy among the replicas of its instance.</summary>
 public enum InstanceRole
 {
     /// <summary>There are no other copies.</summary>
     Alone,
 
-    /// <summary>The copy that takes writes. At most one is, and it is held on a lease.</summary>
+    /// <summary>The copy that accepts writes. There is at most one, and it needs a lease.</summary>
     Primary,
 
-    /// <summary>It follows the primary and can take its place.</summary>
+    /// <summary>A copy that replicates from the primary and can take over.</summary>
     Follower,
 }

@@ -2,44 +2,45 @@ using Pryv.Consensus;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>How an instance does, as its node said last. Only transitions are replicated.</summary>
+/// <summary>The state of an instance, as last reported by its node. Only changes of state are replicated.</summary>
 public enum InstanceState
 {
-    /// <summary>The node has not obeyed the order yet; also where there is no record.</summary>
+    /// <summary>The node has not acted on the assignment yet, or no status is recorded.</summary>
     Pending,
     Fetching,
     Preparing,
 
-    /// <summary>It runs and was never healthy yet.</summary>
+    /// <summary>The instance is running but has not been healthy yet.</summary>
     Starting,
     Healthy,
     Unhealthy,
 
-    /// <summary>It ended by itself and is started again after a delay.</summary>
+    /// <summary>The instance exited and will be restarted after a delay.</summary>
     Backoff,
 
-    /// <summary>As back-off, after so many crashes that a person should look.</summary>
+    /// <summary>Like backoff, but after so many crashes that an operator should investigate.</summary>
     CrashLoop,
 
-    /// <summary>The order cannot be carried out; it is tried again within bounds.</summary>
+    /// <summary>The assignment cannot be carried out. It is retried within limits.</summary>
     Failed,
     Stopped,
 
-    /// <summary>Its lease ended and it was killed; it starts again with a new lease.</summary>
+    /// <summary>The instance was killed because its lease expired. It restarts when it gets a new lease.</summary>
     Fenced,
 
-    /// <summary>The home's marker is missing; a person decides.</summary>
+    /// <summary>The home's marker file is missing. An operator must decide how to continue.</summary>
     DataLost,
 
-    /// <summary>It was to run once, has failed as often as its file allows, and is not started again.</summary>
+    /// <summary>A run-once instance has failed as often as its file allows and will not be restarted.</summary>
     GaveUp,
 }
 
-/// <summary>The state of one instance under one generation.</summary>
-/// <param name="Node">Who said it.</param>
-/// <param name="Detail">For people: what, where and why; no output of the component (V3). At most 500 characters.</param>
-/// <param name="SpecVersion">The run version that runs or was tried (<see cref="Assignment.RunVersion"/>).</param>
-/// <param name="Restart">The <see cref="Assignment.Restart"/> that was obeyed.</param>
+/// <summary>The status of one instance under one generation.</summary>
+/// <param name="Node">The node that reported the status.</param>
+/// <param name="Detail">Tells operators what happened, where and why, in at most 500 characters. It never contains the
+/// component's output (V3).</param>
+/// <param name="SpecVersion">The run version that is running or was attempted (<see cref="Assignment.RunVersion"/>).</param>
+/// <param name="Restart">The value of <see cref="Assignment.Restart"/> that the node has acted on.</param>
 public sealed record InstanceStatus(
     InstanceId Instance, NodeId Node, long Generation, long SpecVersion, long Restart, InstanceState State, string Detail, long SinceMs, LogIndex Changed)
 {
@@ -48,6 +49,6 @@ public sealed record InstanceStatus(
 
     public StatusNote Note => ReportedNote == StatusNote.None ? LegacyStatusText.Decode(Detail) : ReportedNote;
 
-    /// <summary>The status of the instance, where this is what it says of one of its parts.</summary>
+    /// <summary>For the status of a part, the status of its instance. Otherwise null.</summary>
     public InstanceStatus? Whole { get; init; }
 }

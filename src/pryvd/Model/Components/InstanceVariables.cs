@@ -1,14 +1,14 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// The variables that every instance finds in its environment and that its command, prepare steps, check commands and environment may
-/// name as <c>${NAME}</c>. Their prefix is taken: a component file gives no variables of its own under it.
+/// The environment variables that pryvd sets for every instance. Commands, prepare steps, check commands and environment values
+/// may reference them as <c>${NAME}</c>. The prefix is reserved: a component file cannot define variables with it.
 /// </summary>
 public static class InstanceVariables
 {
     public const string Prefix = "PRYVD_";
 
-    /// <summary>component/ordinal.</summary>
+    /// <summary>The instance id, as component/ordinal.</summary>
     public const string Instance = Prefix + "INSTANCE";
 
     public const string Component = Prefix + "COMPONENT";
@@ -20,7 +20,7 @@ public static class InstanceVariables
 
     public const string Datacenter = Prefix + "DATACENTER";
 
-    /// <summary>Host under which other nodes reach this one, without port.</summary>
+    /// <summary>The host at which other nodes reach this node, without the port.</summary>
     public const string Address = Prefix + "ADDRESS";
 
     /// <summary>
@@ -29,78 +29,96 @@ public static class InstanceVariables
     /// </summary>
     public const string Bind = Prefix + "BIND";
 
-    /// <summary>Where the instance sends StatsD lines, on nodes that take some; as <see cref="Bind"/> in the environment alone.</summary>
+    /// <summary>
+    /// The host to which the instance sends StatsD lines, on nodes with StatsD enabled. Like <see cref="Bind"/>, it is only set
+    /// in the environment.
+    /// </summary>
     public const string StatsdHost = Prefix + "STATSD_HOST";
 
     public const string StatsdPort = Prefix + "STATSD_PORT";
 
-    /// <summary>Absolute path of the instance's own folder: its home, or a scratch folder where it keeps nothing.</summary>
+    /// <summary>Absolute path of the instance's data folder: its home, or a scratch folder if it keeps no data.</summary>
     public const string Data = Prefix + "DATA";
 
-    /// <summary>Absolute path of the folder with the instance's rendered files; only where its component has some.</summary>
+    /// <summary>Absolute path of the folder with the instance's rendered files. Only set if the component has files.</summary>
     public const string Files = Prefix + "FILES";
 
-    /// <summary>Absolute path of the unpacked artifact; the data folder where there is none.</summary>
+    /// <summary>Absolute path of the unpacked artifact, or of the data folder if there is no artifact.</summary>
     public const string Artifact = Prefix + "ARTIFACT";
 
-    /// <summary>The fencing token: of two holders of one instance the one with the higher (epoch, generation) is the right one.</summary>
+    /// <summary>
+    /// The fencing token. If two nodes run the same instance, the one with the higher (epoch, generation) is the valid one.
+    /// </summary>
     public const string Generation = Prefix + "GENERATION";
 
     public const string Epoch = Prefix + "EPOCH";
 
-    /// <summary>primary or follower; it and those below only where the component has replicas.</summary>
+    /// <summary>
+    /// Either primary or follower. This and the other replica variables are only set if the component has replicas.
+    /// </summary>
     public const string Role = Prefix + "ROLE";
 
     /// <summary>Number of the copy, from 0.</summary>
     public const string Copy = Prefix + "COPY";
 
-    /// <summary>The copy that takes writes, such as core/0.1. This and what follows is empty while there is none.</summary>
+    /// <summary>
+    /// The id of the primary copy, such as core/0.1. This and the primary's address and ports are empty while there is no
+    /// primary.
+    /// </summary>
     public const string Primary = Prefix + "PRIMARY";
 
-    /// <summary>Host under which it is reached, without port.</summary>
+    /// <summary>The primary's host, without the port.</summary>
     public const string PrimaryAddress = Prefix + "PRIMARY_ADDRESS";
 
-    /// <summary>Whether the instance runs while a hook does: 1 or empty.</summary>
+    /// <summary>For a hook: 1 if the instance is running, otherwise empty.</summary>
     public const string Running = Prefix + "RUNNING";
 
     /// <summary>Absolute path of the daemon's socket.</summary>
     public const string Socket = Prefix + "SOCKET";
 
-    /// <summary>The name of the hook that runs; in its environment alone, as those below.</summary>
+    /// <summary>The name of the running hook. This and the following variables are only set for hooks.</summary>
     public const string Hook = Prefix + "HOOK";
 
-    /// <summary>The user whose data a hook is about.</summary>
+    /// <summary>The user whose data the hook operates on.</summary>
     public const string User = Prefix + "USER";
 
-    /// <summary>How far the other side has the user's data, as its hook import said; empty for nothing.</summary>
+    /// <summary>
+    /// The position up to which the receiver has the user's data, as printed by its import hook. Empty if it has none.
+    /// </summary>
     public const string Since = Prefix + "SINCE";
 
-    /// <summary>What of the user's data is wanted, as the component names it; empty for all.</summary>
+    /// <summary>The requested subset of the user's data, in the component's own terms, or empty for all of it.</summary>
     public const string Part = Prefix + "PART";
 
-    /// <summary>Absolute path of the folder to which the hook backup writes.</summary>
+    /// <summary>Absolute path of the folder to which the backup hook writes.</summary>
     public const string Backup = Prefix + "BACKUP";
 
     private const string Port = Prefix + "PORT_";
     private const string PrimaryPort = Prefix + "PRIMARY_PORT_";
 
-    /// <summary>Those that a component file may name, but for those of its ports.</summary>
+    /// <summary>The variables that a component file may reference, apart from the port variables.</summary>
     public static readonly IReadOnlyList<string> Common =
         [Instance, Component, Ordinal, Node, Datacenter, Address, Data, Artifact, Generation, Epoch, Socket];
 
-    /// <summary>Those that differ between instances; prepare steps, which run once for all instances of a version, cannot have them.</summary>
+    /// <summary>
+    /// The variables that differ between instances. Prepare steps cannot use them, because they run once for all instances of a
+    /// version.
+    /// </summary>
     public static readonly IReadOnlyList<string> OfOneInstance = [Instance, Ordinal, Data, Generation, Epoch];
 
-    /// <summary>Paths on the machine, which mean nothing in a container.</summary>
+    /// <summary>The variables with host paths, which are meaningless inside a container.</summary>
     public static readonly IReadOnlyList<string> OfMachine = [Artifact, Socket];
 
-    /// <summary>The number of a port: PRYVD_PORT_HTTP for <c>http</c>. Two ports of a component must not come to the same variable.</summary>
+    /// <summary>
+    /// Returns the variable for a port number, such as PRYVD_PORT_HTTP for <c>http</c>. Two ports of a component must not map to
+    /// the same variable.
+    /// </summary>
     public static string PortOf(string name) => Port + Upper(name);
 
-    /// <summary>The same port of the primary: PRYVD_PRIMARY_PORT_HTTP.</summary>
+    /// <summary>Returns the variable for the primary's port number, such as PRYVD_PRIMARY_PORT_HTTP.</summary>
     public static string PrimaryPortOf(string name) => PrimaryPort + Upper(name);
 
-    /// <summary>What a copy is told of its role.</summary>
+    /// <summary>Returns the variables that describe a replica's role and its primary.</summary>
     public static IEnumerable<string> OfReplicas(ComponentSpec spec) =>
         spec.IsReplicated ? [Role, Copy, Primary, PrimaryAddress, .. spec.Ports.Select(port => PrimaryPortOf(port.Name))] : [];
 

@@ -2,20 +2,23 @@ using System.Runtime.CompilerServices;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>Orders for the parts of an instance. Each looks like that of an instance with one program, so its node starts, checks and stops it as such.</summary>
+/// <summary>
+/// Derives an assignment for each part of an instance. Each looks like the assignment of a single-process instance, so the node
+/// starts, checks and stops it in the same way.
+/// </summary>
 public static class PartOrders
 {
-    // An order that has not changed has the same parts, so whoever compares them by reference sees no change.
+    // Cached, so that an unchanged assignment yields the same objects and a comparison by reference sees no change.
     private static readonly ConditionalWeakTable<Assignment, IReadOnlyList<Assignment>> _made = [];
 
-    /// <summary>One for each part; the order itself where there are none.</summary>
+    /// <summary>Returns one assignment per part, or the assignment itself if it has no parts.</summary>
     public static IReadOnlyList<Assignment> Of(Assignment order) => order.Spec.Parts.Count == 0 ? [order] : _made.GetValue(order, Make);
 
-    /// <summary>The order of the part that runs the hook.</summary>
+    /// <summary>Returns the assignment of the part that runs the hook.</summary>
     public static Assignment OfHook(Assignment order, string hook) =>
         order.Spec.Hooks.GetValueOrDefault(hook) is { Part: { Length: > 0 } part } ? Of(order).First(item => item.Instance.Part == part) : order;
 
-    /// <summary>What a part runs as: its own spec, with what the instance has as a whole.</summary>
+    /// <summary>Returns the effective spec of a part: its own spec, combined with the instance-wide settings.</summary>
     public static ComponentSpec SpecOf(ComponentSpec whole, ComponentSpec part) => part with
     {
         Name = whole.Name,

@@ -2,10 +2,13 @@ using System.Text;
 
 namespace Pryvd.Model.Components;
 
-/// <summary><c>${NAME}</c> in commands, environments and checks. <c>$${NAME}</c> is the text <c>${NAME}</c> itself; any other dollar stands for itself.</summary>
+/// <summary>
+/// Expands <c>${NAME}</c> in commands, environment values and checks. <c>$${NAME}</c> is the literal text <c>${NAME}</c>, and any
+/// other dollar sign is literal.
+/// </summary>
 public static class Placeholders
 {
-    /// <summary>The names that the text refers to.</summary>
+    /// <summary>Returns the names that the text references.</summary>
     public static IReadOnlyList<string> NamesIn(string text)
     {
         var names = new List<string>();
@@ -17,14 +20,14 @@ public static class Placeholders
         return names;
     }
 
-    /// <summary>What stands for the text itself: <see cref="Fill"/> gives the text back, whatever it holds.</summary>
+    /// <summary>Escapes a text, so that <see cref="Fill"/> returns the original whatever it contains.</summary>
     public static string Escape(string text)
     {
         var last = text.LastIndexOf('}');
         return last < 0 ? text : text[..last].Replace("${", "$${", StringComparison.Ordinal) + text[last..];
     }
 
-    /// <summary>The text with each name replaced by what <paramref name="valueOf"/> says.</summary>
+    /// <summary>Replaces each placeholder with the value that <paramref name="valueOf"/> returns.</summary>
     public static string Fill(string text, Func<string, string> valueOf)
     {
         var filled = new StringBuilder(text.Length);

@@ -1,7 +1,7 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>How far a copy of an instance is, as its component counts it.</summary>
-/// <param name="Generation">That it had.</param>
-/// <param name="Applied">What its node had applied before it was asked.</param>
-/// <param name="Value">Null when it could not say.</param>
+/// <summary>The replication position of a copy of an instance, in the component's own units.</summary>
+/// <param name="Generation">The copy's generation when it was queried.</param>
+/// <param name="Applied">The node's applied index before the query.</param>
+/// <param name="Value">Null if the copy could not report a position.</param>
 public sealed record Position(long Generation, long Applied, long? Value);

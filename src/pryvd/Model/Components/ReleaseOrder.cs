@@ -3,15 +3,15 @@ using System.Runtime.CompilerServices;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// The order for the hook <c>release</c> of a new version. Its node carries it out as a part that runs once, beside what runs, so it is a program or container of the
-/// new version with the folders and variables of the instance.
+/// Derives the assignment for the <c>release</c> hook of a new version. The node runs the hook as a run-once part alongside the
+/// running version: a process or container of the new version, with the instance's folders and variables.
 /// </summary>
 public static class ReleaseOrder
 {
-    // As those of parts: whoever compares orders by reference sees no change.
+    // Cached like the assignments of parts, so that a comparison by reference sees no change.
     private static readonly ConditionalWeakTable<Assignment, Assignment> _made = [];
 
-    /// <summary>Null where none is to run.</summary>
+    /// <summary>Returns null if no release hook is due.</summary>
     public static Assignment? Of(Assignment order) =>
         order.Release > 0 && order.Release == order.RunVersion && order.Spec.Hooks.ContainsKey(HookNames.Release) ? _made.GetValue(order, Make) : null;
 

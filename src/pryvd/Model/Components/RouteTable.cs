@@ -1,9 +1,15 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>Which healthy instances answer for a host name (T1): derived from one state alone, so that every node has it without a leader.</summary>
+/// <summary>
+/// Maps host names to the healthy instances that serve them (T1). It is derived from the replicated state alone, so every node
+/// can build it without a leader.
+/// </summary>
 public static class RouteTable
 {
-    /// <summary>The hosts of all components in their order, also those for which nothing is healthy, with targets in the order of their instances.</summary>
+    /// <summary>
+    /// Returns the routes of all components sorted by host, including hosts without a healthy instance. Targets are sorted by
+    /// instance.
+    /// </summary>
     public static IReadOnlyList<Route> Of(ClusterState state)
     {
         var hosts = new SortedDictionary<string, SortedDictionary<string, List<RouteTarget>>>(StringComparer.Ordinal);
@@ -37,7 +43,7 @@ public static class RouteTable
             return;
         }
 
-        // What runs has the routes of the spec that it was given, which may be older than its component's.
+        // An instance has the routes of its assigned spec, which may be older than the component's.
         foreach (var route in assignment.Spec.Routes.Where(route => route.ToFollowers == (assignment.Role == InstanceRole.Follower)))
         {
             At(hosts, HostPattern.Of(route.Host, assignment.Instance), route.Path)
@@ -63,19 +69,20 @@ public static class RouteTable
         return targets;
     }
 
-    /// <summary>Whether the instance is healthy, as far as the cluster knows, on a node that is heard.</summary>
+    /// <summary>Returns true if the instance is healthy, as far as the cluster knows, and its node is responsive.</summary>
     public static bool IsServing(ClusterState state, Assignment assignment, Node node) => state.Running.IsServing(assignment) && MayServe(node);
 
     private static bool MayServe(Node node) => !node.IsSilent && !node.IsGone;
 }
 
-/// <param name="Host">DNS name, or a pattern that stands for several (<see cref="HostPattern"/>).</param>
-/// <param name="Targets">Of all paths that have none of their own.</param>
+/// <summary>The targets of one host name.</summary>
+/// <param name="Host">A DNS name or a pattern (<see cref="HostPattern"/>).</param>
+/// <param name="Targets">The targets for all paths that have no route of their own.</param>
 public sealed record Route(string Host, IReadOnlyList<RouteTarget> Targets)
 {
     public IReadOnlyList<RoutePath> Paths { get; init; } = [];
 
-    /// <summary>All that answer for the host name, whatever the path.</summary>
+    /// <summary>All targets of the host name, for any path.</summary>
     public IEnumerable<RouteTarget> AllTargets => Targets.Concat(Paths.SelectMany(path => path.Targets));
 
     public bool Equals(Route? other) => other is not null && Host == other.Host && Targets.SequenceEqual(other.Targets) && Paths.SequenceEqual(other.Paths);
@@ -83,7 +90,8 @@ public sealed record Route(string Host, IReadOnlyList<RouteTarget> Targets)
     public override int GetHashCode() => HashCode.Combine(Host, Targets.Count, Paths.Count);
 }
 
-/// <param name="Path">Such as /api; it stands for all below it, too.</param>
+/// <summary>The targets of one path of a host.</summary>
+/// <param name="Path">For example /api, which also matches everything below it.</param>
 public sealed record RoutePath(string Path, IReadOnlyList<RouteTarget> Targets)
 {
     public bool Equals(RoutePath? other) => other is not null && Path == other.Path && Targets.SequenceEqual(other.Targets);
@@ -91,11 +99,13 @@ public sealed record RoutePath(string Path, IReadOnlyList<RouteTarget> Targets)
     public override int GetHashCode() => HashCode.Combine(Path, Targets.Count);
 }
 
-/// <param name="Node">Its name.</param>
-/// <param name="Address">Host of the node, without port.</param>
-/// <param name="Generation">The fencing token: of two for one instance, the higher is the right one.</param>
+/// <summary>An instance that serves a route.</summary>
+/// <param name="Node">Name of the instance's node.</param>
+/// <param name="Address">Host of the node, without the port.</param>
+/// <param name="Generation">The fencing token. Of two targets for the same instance, the one with the higher generation is
+/// valid.</param>
 public sealed record RouteTarget(InstanceId Instance, string Node, string Address, int Port, long Generation)
 {
-    /// <summary>Whether it speaks HTTPS there, as a check of the port says.</summary>
+    /// <summary>True if the port serves HTTPS, as inferred from an HTTPS check on it.</summary>
     public bool IsHttps { get; init; }
 }

@@ -3,8 +3,8 @@ using Pryvd.Model.Fields;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// What of a spec a run is started with. Only a change of that needs another run: how many there are, where, with which checks, routes and
-/// pauses is changed around what runs. <see cref="SpecFields"/> says of each field which it is.
+/// The subset of a spec with which a process is started. Only a change to this subset requires a restart. Count, placement,
+/// checks, routes and delays change without one. <see cref="SpecFields"/> classifies each field.
 /// </summary>
 public static class RunPart
 {
@@ -12,20 +12,21 @@ public static class RunPart
     /// <param name="withFiles">Whether files belong to it that take a restart. Until 0.6: nodes of 0.3 leave them out, so only a cluster without them does it.</param>
     public static string Of(ComponentSpec spec, bool withFiles = false) => SpecJson.Write(OfProgram(spec, withFiles) with
     {
-        // The checks of a part decide when others start.
+        // The checks of a part determine when other parts start.
         Parts = [.. spec.Parts.Select(part => OfProgram(part, withFiles) with { Checks = part.Checks })],
-        // A primary with one follower runs as one with two.
+        // A primary runs the same way with one follower as with two.
         Replicas = Math.Min(spec.Replicas, 2),
-        // Both keep the data where it is.
+        // Both policies keep the data in place.
         Home = spec.Home == HomePolicy.Move ? HomePolicy.Wait : spec.Home,
     });
 
     private static ComponentSpec OfProgram(ComponentSpec spec, bool withFiles) => SpecFields.OfRun(spec) with
     {
-        // An image is the same under another name and from another file.
+        // An image is identified by its id, not by its name or source file.
         Artifact = spec.Image is null ? spec.Artifact : null,
         Image = spec.Image is { } image ? image with { Name = "" } : null,
-        // The content of files comes while it runs, but a container gets the places of some with its start, and those that its program writes. What takes a restart comes as an update does.
+        // File contents are updated at run time, but a container gets its mount points and writable files at start. A file that
+        // requires a restart is rolled out like an update.
         Files =
         [
             .. withFiles ? spec.Files.Where(file => file.OnChange == FileChange.Restart) : [],
@@ -34,11 +35,17 @@ public static class RunPart
         ],
     };
 
-    /// <summary>The same for one part of an instance. Containers know the names and addresses of all others.</summary>
+    /// <summary>
+    /// Returns the fingerprint of one part. For a container it includes the names and addresses of all other parts, which the
+    /// container is given.
+    /// </summary>
     private static string Of(ComponentSpec spec, ComponentSpec part, bool withFiles) => Of(spec with { Parts = [part] }, withFiles)
         + (part.Image is null ? "" : string.Join(' ', spec.Parts.Select(other => $"{other.Name}:{other.Image is null}:{other.Network}:{string.Join(',', other.Names)}{(other.Address.Length > 0 ? $":{other.Address}" : "")}")));
 
-    /// <summary>The parts that run on when an instance gets another spec, where they have an older version than that: <see cref="Assignment.Unchanged"/>.</summary>
+    /// <summary>
+    /// Returns the parts that keep running when an instance gets a new spec, each with its older run version. See
+    /// <see cref="Assignment.Unchanged"/>.
+    /// </summary>
     public static IReadOnlyDictionary<string, long> Unchanged(Assignment held, ComponentSpec spec, long runVersion, bool withFiles = false)
     {
         var same = new SortedDictionary<string, long>(StringComparer.Ordinal);
@@ -53,9 +60,12 @@ public static class RunPart
         return same;
     }
 
-    /// <summary>The version since which a component, and what is left of its older specs, runs what the spec says.</summary>
-    /// <param name="before">The component as it is, if it is there.</param>
-    /// <param name="version">That the spec is about to get: nothing runs it yet, unless found here.</param>
+    /// <summary>
+    /// Returns the run version for a spec. If the component or one of its instances already has the same runtime settings, their
+    /// run version is reused.
+    /// </summary>
+    /// <param name="before">The current component, or null if it does not exist.</param>
+    /// <param name="version">The spec's new version number, which is returned if nothing matches.</param>
     public static long VersionOf(ComponentSpec spec, long version, Component? before, AssignmentTable assignments, bool withFiles = false)
     {
         var part = Of(spec, withFiles);

@@ -2,24 +2,41 @@ using Cronos;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>When a schedule is due. Time zones are data of each machine, so no command may depend on this: the leader alone decides by it.</summary>
+/// <summary>
+/// Computes when a schedule is due. Time zone data differs between machines, so replicated commands must not depend on this
+/// class. Only the leader bases decisions on it.
+/// </summary>
 public static class RunTimes
 {
     private static readonly string[] _words = ["@hourly", "@daily", "@midnight", "@weekly", "@monthly", "@yearly", "@annually"];
 
-    /// <summary>What is wrong with a schedule as somebody wrote it; null for nothing.</summary>
-    public static string? Problem(ScheduleSpec schedule) =>
-        Read(schedule.At) is not { Count: > 0 } ? $"'{Clip.To(schedule.At, 64)}' is no schedule; write five fields of cron (minute, hour, day, month, weekday), such as '0 3 * * *', or one of {string.Join(", ", _words)}"
-        : !TimeZoneInfo.TryFindSystemTimeZoneById(schedule.Zone, out _) ? $"this node knows no time zone '{Clip.To(schedule.Zone, 64)}'; write one such as Europe/Zurich. If that is one, install tzdata"
-        : Next(schedule, 0) is null ? $"'{schedule.At}' never comes, because there is no such date"
-        : null;
+    /// <summary>Returns an error message, or null if the schedule is valid.</summary>
+    public static string? Problem(ScheduleSpec schedule)
+    {
+        if (Read(schedule.At) is not { Count: > 0 })
+        {
+            return $"'{Clip.To(schedule.At, 64)}' is not a valid schedule; use five cron fields (minute, hour, day, month, weekday), such as '0 3 * * *', or one of {string.Join(", ", _words)}";
+        }
 
-    /// <summary>The first time after another one; null when there is none, or when this machine does not know the time zone.</summary>
+        if (!TimeZoneInfo.TryFindSystemTimeZoneById(schedule.Zone, out _))
+        {
+            return $"this node does not know the time zone '{Clip.To(schedule.Zone, 64)}'; use a name such as Europe/Zurich. If the name is correct, install tzdata";
+        }
+
+        return Next(schedule, 0) is null ? $"'{schedule.At}' is never due, because there is no such date" : null;
+    }
+
+    /// <summary>
+    /// Returns the next due time after the given one, or null if there is none or this machine does not know the time zone.
+    /// </summary>
     public static long? Next(ScheduleSpec schedule, long afterMs) => TimeZoneInfo.TryFindSystemTimeZoneById(schedule.Zone, out var zone)
         ? Read(schedule.At).Select(cron => cron.GetNextOccurrence(DateTimeOffset.FromUnixTimeMilliseconds(afterMs), zone)).Min()?.ToUnixTimeMilliseconds()
         : null;
 
-    /// <summary>Where a day of the month and a weekday are named, cron runs on both, and the library only on days that are both.</summary>
+    /// <summary>
+    /// If both a day of the month and a weekday are given, cron runs when either matches, but the library only when both do. Such
+    /// a schedule is split into two expressions.
+    /// </summary>
     private static IReadOnlyList<CronExpression> Read(string at)
     {
         var fields = at.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);

@@ -2,24 +2,29 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>What an engine mounts for a container, as fstab has it: DEVICE PATH TYPE OPTIONS. Spaces within a word are written <c>\040</c>, as there.</summary>
+/// <summary>
+/// A volume that the engine mounts for a container, in fstab syntax: DEVICE PATH TYPE OPTIONS. As in fstab, a space within a
+/// field is written <c>\040</c>.
+/// </summary>
 public static partial class ShareText
 {
     private const int Options = 3;
     private const int OctalDigits = 3;
 
-    /// <summary>Types whose passwords may have commas, which are doubled there.</summary>
+    /// <summary>File system types whose passwords may contain commas, which must be doubled.</summary>
     private static readonly string[] Windows = ["cifs", "smb3"];
 
-    /// <summary>A word as it stands between the others.</summary>
+    /// <summary>Escapes whitespace and backslashes in one field.</summary>
     public static string Escape(string word) => Separator().Replace(word, match => $"\\{Convert.ToString(match.Value[0], 8).PadLeft(OctalDigits, '0')}");
 
-    /// <summary>Device, path, type, and options if there are any.</summary>
+    /// <summary>Returns the unescaped device, path, type and, if present, options.</summary>
     public static IReadOnlyList<string> Words(string share) =>
         [.. share.Split(' ').Select(word => Escaped().Replace(word, match => $"{(char)Convert.ToInt32(match.Groups[1].Value, 8)}"))];
 
-    /// <summary>The share with its variables filled in. Whatever their values hold, it has the same words and options.</summary>
-    /// <param name="fill">Fills those of a text.</param>
+    /// <summary>
+    /// Expands the variables in an entry. Values are escaped, so that they cannot add fields or split an option.
+    /// </summary>
+    /// <param name="fill">Expands the variables in a text.</param>
     public static string Filled(string share, Func<string, string> fill)
     {
         var words = share.Split(' ');
@@ -27,7 +32,7 @@ public static partial class ShareText
 
         string Value(string text) => Placeholders.Fill(text, name => Escape(fill($"${{{name}}}")));
 
-        // A variable alone may stand for several options. Compose files have the commas of passwords doubled already.
+        // A variable on its own may expand to several options. In compose files, the commas in passwords are already doubled.
         string Option(string text) => text.IndexOf('=', StringComparison.Ordinal) is >= 0 and var sign ? text[..sign] + SingleComma().Replace(Value(text[sign..]), ",,") : Value(text);
     }
 

@@ -3,11 +3,11 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>A spec as canonical JSON: every field in a fixed order, so that equal specs are equal texts.</summary>
+/// <summary>Serializes a spec as canonical JSON. Fields have a fixed order, so equal specs produce equal text.</summary>
 public static class SpecJson
 {
     public static string Write(ComponentSpec spec) => SpecFields.Table.Stored(spec).EndText();
 
-    /// <summary>Reads what <see cref="Write"/> wrote; anything else is a <see cref="RowDamageException"/>.</summary>
+    /// <summary>Parses the output of <see cref="Write"/>. Any other input throws <see cref="RowDamageException"/>.</summary>
     public static ComponentSpec Read(string json) => RowReader.Read("spec", json, SpecFields.Table.Load);
 }

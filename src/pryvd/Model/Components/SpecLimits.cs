@@ -1,12 +1,14 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>Bounds of one spec. They decide what is refused, so they may change only behind a newer cluster version.</summary>
+/// <summary>
+/// Limits of a single spec. They determine which commands are rejected, so they may change only with a new cluster version.
+/// </summary>
 public static class SpecLimits
 {
-    /// <summary>Bytes of a spec's canonical JSON in UTF-8.</summary>
+    /// <summary>Maximum size of a spec's canonical JSON, in UTF-8 bytes.</summary>
     public const int Bytes = 64 << 10;
 
-    /// <summary>The same of a component with parts.</summary>
+    /// <summary>Maximum size of the canonical JSON of a component with parts.</summary>
     public const int BytesWithParts = 256 << 10;
 
     public const int NameCharacters = 63;
@@ -17,7 +19,7 @@ public static class SpecLimits
 
     public const int ArgumentCharacters = 4_096;
 
-    /// <summary>Of what a container gets of its engine: a profile of seccomp is one text.</summary>
+    /// <summary>Maximum length of a container setting. It is large because a seccomp profile is a single value.</summary>
     public const int SettingCharacters = 64 << 10;
 
     public const int PrepareSteps = 32;
@@ -30,7 +32,7 @@ public static class SpecLimits
 
     public const int Parts = 64;
 
-    /// <summary>Programs of one part in an instance.</summary>
+    /// <summary>Maximum number of processes of one part in an instance.</summary>
     public const int PartCount = 50;
 
     public const int Ports = 32;
@@ -69,7 +71,7 @@ public static class SpecLimits
 
     public const int WeekMs = 7 * DayMs;
 
-    /// <summary>Failures in a row that a check can have.</summary>
+    /// <summary>Maximum value of a check's threshold for consecutive failures.</summary>
     public const int CheckFailures = 1_000_000;
 
     public const long MinLogFileBytes = 64L << 10;

@@ -1,31 +1,36 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>Who starts and watches the instances.</summary>
+/// <summary>The mechanism that starts and supervises instances.</summary>
 public enum Driver
 {
-    /// <summary>A child of the guard in a process group of its own.</summary>
+    /// <summary>A child process of the guard, in its own process group.</summary>
     Process,
 
     /// <summary>A transient systemd unit.</summary>
     Systemd,
 
-    /// <summary>A container of docker or podman.</summary>
+    /// <summary>A Docker or Podman container.</summary>
     Container,
 }
 
-/// <summary>What becomes of an instance whose node is dead (R3).</summary>
+/// <summary>What happens to an instance when its node is dead (R3).</summary>
 public enum HomePolicy
 {
-    /// <summary>Its data is there and nowhere else: it waits for its node.</summary>
+    /// <summary>The instance waits for its node, which has the only copy of its data.</summary>
     Wait,
 
-    /// <summary>It keeps nothing that could be lost: it is placed on another node, with an empty folder.</summary>
+    /// <summary>The instance keeps no data, and is placed on another node with an empty folder.</summary>
     Anywhere,
 
-    /// <summary>As <see cref="Wait"/> where the node is dead. It leaves a living node that is emptied, together with its data.</summary>
+    /// <summary>
+    /// Like <see cref="Wait"/> if the node is dead. If a running node is drained, the instance moves together with its data.
+    /// </summary>
     Move,
 
-    /// <summary>It goes on with its standby where the node is dead for so long that it may not come back. It leaves a living node as with <see cref="Move"/>.</summary>
+    /// <summary>
+    /// The instance fails over to its standby once the node has been dead for so long that it may not return. It leaves a running
+    /// node as with <see cref="Move"/>.
+    /// </summary>
     Standby,
 }
 
@@ -36,46 +41,51 @@ public enum ArtifactFormat
     TarGz,
     Zip,
 
-    /// <summary>An image as 'docker save' writes it. It is loaded into the node's container engine, not unpacked.</summary>
+    /// <summary>
+    /// An image archive from 'docker save'. It is loaded into the node's container engine instead of being unpacked.
+    /// </summary>
     Image,
 }
 
-/// <summary>What must be on a node before an instance can start; known by its content.</summary>
-/// <param name="Sha256">64 hexadecimal digits, lower case.</param>
-/// <param name="Size">Bytes.</param>
-/// <param name="Name">File name for people, and for <see cref="ArtifactFormat.File"/> the name it gets.</param>
+/// <summary>A content-addressed file that must be on a node before an instance can start.</summary>
+/// <param name="Sha256">64 lower-case hexadecimal digits.</param>
+/// <param name="Size">Size in bytes.</param>
+/// <param name="Name">The display name. For <see cref="ArtifactFormat.File"/> it is also the name on disk.</param>
 public sealed record ArtifactRef(string Sha256, long Size, ArtifactFormat Format, string Name);
 
-/// <summary>What a container is made of. The content is the component's artifact, which nodes take from each other.</summary>
-/// <param name="Name">As the component file names it.</param>
-/// <param name="Id">Its id in container engines, which is the same on all nodes: sha256: and 64 digits.</param>
-/// <param name="Data">Paths in the container whose folders are in the instance's home; the first is <see cref="InstanceVariables.Data"/>.</param>
+/// <summary>A container image. Its content is the component's artifact, which nodes download from each other.</summary>
+/// <param name="Name">The name given in the component file.</param>
+/// <param name="Id">The image id in container engines, the same on all nodes: sha256: and 64 digits.</param>
+/// <param name="Data">Container paths that are stored in the instance's home. The first is
+/// <see cref="InstanceVariables.Data"/>.</param>
 public sealed record ImageSpec(string Name, string Id, IReadOnlyList<string> Data)
 {
     public const string DefaultData = "/data";
 
-    /// <summary>Group of the container's user, by name or number; null for the one that the image gives to the user.</summary>
+    /// <summary>Group of the container's user, by name or number, or null for the user's group in the image.</summary>
     public string? Group { get; init; }
 }
 
 /// <summary>A command that runs once for each version.</summary>
-/// <param name="TimeoutMs">It is killed after this.</param>
+/// <param name="TimeoutMs">After this time the command is killed.</param>
 public sealed record PrepareStep(IReadOnlyList<string> Command, int TimeoutMs);
 
 /// <summary>A port of an instance.</summary>
-/// <param name="Fixed">1 to 65535, or null for one that the cluster gives, unique on its node.</param>
+/// <param name="Fixed">1 to 65535, or null if the cluster assigns a number that is unique on the node.</param>
 public sealed record PortSpec(string Name, int? Fixed)
 {
-    /// <summary>The part that has it; empty where there are no parts.</summary>
+    /// <summary>The part that owns the port, or empty if there are no parts.</summary>
     public string Part { get; init; } = "";
 
-    /// <summary>Its number in a container with another network than the node's; null where the program listens on the node itself.</summary>
+    /// <summary>
+    /// The port number inside a container that does not use the host network. Null if the process listens on the node directly.
+    /// </summary>
     public int? Inside { get; init; }
 
-    /// <summary>Whether it is reached from its own node alone.</summary>
+    /// <summary>If true, the port is reachable only from its own node.</summary>
     public bool IsLocal { get; init; }
 
-    /// <summary>The only addresses of the node at which it is open, with a comma between; empty for all.</summary>
+    /// <summary>Comma-separated node addresses on which the port is published, or empty for all.</summary>
     public string Address { get; init; } = "";
 
     public PortProtocol Protocol { get; init; }
@@ -88,17 +98,17 @@ public enum PortProtocol
     Both,
 }
 
-/// <summary>How far a part is that another one waits for.</summary>
+/// <summary>The stage that a part must reach before a dependent part starts.</summary>
 public enum PartStage
 {
     Running,
     Healthy,
 
-    /// <summary>It has ended with exit code 0.</summary>
+    /// <summary>The part has exited with code 0.</summary>
     Done,
 }
 
-/// <summary>Networks that a part can have in place of the one of its instance.</summary>
+/// <summary>Networks that a part can use instead of its instance's network.</summary>
 public static class PartNetwork
 {
     public const string Node = "node";
@@ -113,25 +123,27 @@ public enum CheckKind
     Grpc,
     Command,
 
-    /// <summary>As HTTP, of a program that speaks nothing else than HTTPS on the port.</summary>
+    /// <summary>Like HTTP, for a port that serves only HTTPS.</summary>
     Https,
 }
 
-/// <summary>How an instance's health is found out, on its own node (H1).</summary>
-/// <param name="Port">Name of one of its ports; empty for process and command checks.</param>
-/// <param name="Path">HTTP or HTTPS path (2xx or 3xx is healthy), or the gRPC service name; of a process check see <see cref="RunOnce"/>; else empty.</param>
-/// <param name="Command">For a command check: exit code 0 is healthy. For an HTTP check: the Host header, or nothing for the address that is called.</param>
-/// <param name="Failures">So many in a row make it unhealthy.</param>
-/// <param name="Successes">So many in a row make it healthy again.</param>
-/// <param name="StartupMs">For so long after its start failures do not count.</param>
+/// <summary>A health check, which runs on the instance's own node (H1).</summary>
+/// <param name="Port">Name of one of the instance's ports. Empty for process and command checks.</param>
+/// <param name="Path">The HTTP or HTTPS path (2xx or 3xx is healthy), or the gRPC service name. For a process check see
+/// <see cref="RunOnce"/>. Otherwise empty.</param>
+/// <param name="Command">For a command check, the command (exit code 0 is healthy). For an HTTP check, the Host header, or empty
+/// to use the target address.</param>
+/// <param name="Failures">Consecutive failures that make the instance unhealthy.</param>
+/// <param name="Successes">Consecutive successes that make the instance healthy again.</param>
+/// <param name="StartupMs">Time after a start during which failures do not count.</param>
 public sealed record CheckSpec(
     string Name, CheckKind Kind, string Port, string Path, IReadOnlyList<string> Command,
     int IntervalMs, int TimeoutMs, int Failures, int Successes, int StartupMs)
 {
-    /// <summary>What an HTTP check sends as its Host header; null for the address that it calls.</summary>
+    /// <summary>The Host header of an HTTP check, or null to use the target address.</summary>
     public string? Host => AsksForPath && Command is [var host] ? host : null;
 
-    /// <summary>Whether it asks a port for a path.</summary>
+    /// <summary>True for HTTP and HTTPS checks.</summary>
     public bool AsksForPath => Kind is CheckKind.Http or CheckKind.Https;
 
     public bool Equals(CheckSpec? other) =>
@@ -141,69 +153,75 @@ public sealed record CheckSpec(
     public override int GetHashCode() => HashCode.Combine(Name, Kind, Port, Path, Command.Count, IntervalMs);
 }
 
-/// <summary>What one instance takes of its node. 0 is not counted.</summary>
+/// <summary>The resources that one instance reserves on its node. 0 reserves nothing.</summary>
 public sealed record Resources(int CpuMillis, int MemoryMb)
 {
     public static readonly Resources None = new(0, 0);
 
-    /// <summary>What all programs of an instance need together.</summary>
+    /// <summary>Returns the total resources of all processes of an instance.</summary>
     public static Resources Of(IEnumerable<ComponentSpec> parts) =>
         parts.Aggregate(None, (sum, part) => new Resources(sum.CpuMillis + (part.Count * part.Resources.CpuMillis), sum.MemoryMb + (part.Count * part.Resources.MemoryMb)));
 }
 
-/// <summary>What one instance may take at most, held by the kernel; <see cref="Driver.Process"/> has none. 0 is no limit.</summary>
-/// <param name="Tasks">Processes and threads.</param>
+/// <summary>
+/// Resource limits of one instance, enforced by the kernel. Not available with <see cref="Driver.Process"/>. 0 means no limit.
+/// </summary>
+/// <param name="Tasks">Number of processes and threads.</param>
 public sealed record ResourceLimits(int CpuMillis, int MemoryMb, int Tasks)
 {
     public static readonly ResourceLimits None = new(0, 0, 0);
 }
 
-/// <summary>A demand on the tags of a node; <c>datacenter</c>, <c>group</c> and <c>node</c> count as tags.</summary>
-/// <param name="Values">Empty: the key must be there with any value.</param>
-/// <param name="Not">The demand is turned round.</param>
+/// <summary>A placement constraint on a node's tags. <c>datacenter</c>, <c>group</c> and <c>node</c> count as tags.</summary>
+/// <param name="Values">The allowed values. If empty, the key must exist with any value.</param>
+/// <param name="Not">Negates the constraint.</param>
 public sealed record TagConstraint(string Key, IReadOnlyList<string> Values, bool Not);
 
-/// <summary>How crashes are answered on the node: delays double from first to last; after so many crashes within the window it is called a crash loop (H5).</summary>
-/// <param name="FirstDelayMs">Before the first restart.</param>
-/// <param name="LastDelayMs">The longest one.</param>
-/// <param name="LoopCrashes">So many within the window are a loop.</param>
-/// <param name="LoopWindowMs">The window.</param>
-/// <param name="Unhealthy">What its checks call unhealthy is stopped and answered as a crash; else it is said, and routed around.</param>
+/// <summary>
+/// How a node restarts a crashed instance (H5). The delay doubles from the first value up to the last, and enough crashes within
+/// the window count as a crash loop.
+/// </summary>
+/// <param name="FirstDelayMs">Delay before the first restart.</param>
+/// <param name="LastDelayMs">Maximum delay.</param>
+/// <param name="LoopCrashes">Number of crashes within the window that make a crash loop.</param>
+/// <param name="LoopWindowMs">The window in which crashes are counted.</param>
+/// <param name="Unhealthy">If true, an unhealthy instance is stopped and treated as crashed. Otherwise it is only reported and
+/// removed from routes.</param>
 public sealed record RestartPolicy(int FirstDelayMs, int LastDelayMs, int LoopCrashes, int LoopWindowMs, bool Unhealthy = true)
 {
     public static readonly RestartPolicy Default = new(500, 30_000, 5, 60_000);
 
-    /// <summary>How often what runs once is started again when it fails; null for as long as it takes.</summary>
+    /// <summary>Maximum number of retries of a failed run-once instance, or null for no limit.</summary>
     public int? Retries { get; init; }
 }
 
-/// <summary>Set times at which instances run.</summary>
-/// <param name="At">Five fields of cron, or a word such as @daily.</param>
-/// <param name="Zone">The time zone in which they are meant, such as Europe/Zurich.</param>
+/// <summary>The schedule on which instances run.</summary>
+/// <param name="At">Five cron fields, or a macro such as @daily.</param>
+/// <param name="Zone">The schedule's time zone, such as Europe/Zurich.</param>
 public sealed record ScheduleSpec(string At, string Zone)
 {
     public const string Utc = "UTC";
 }
 
-/// <summary>A run that has ended, of an instance that runs at set times.</summary>
-/// <param name="Failure">Why it failed; empty where it ended with exit code 0.</param>
+/// <summary>A finished run of a scheduled instance.</summary>
+/// <param name="Failure">Why the run failed, or empty if it exited with code 0.</param>
 public sealed record PastRun(long StartMs, long EndMs, string Failure);
 
 /// <summary>How an instance is stopped.</summary>
 /// <param name="Signal">For example SIGTERM.</param>
-/// <param name="GraceMs">After this it is killed.</param>
+/// <param name="GraceMs">After this time the instance is killed.</param>
 public sealed record StopPolicy(string Signal, int GraceMs)
 {
     public static readonly StopPolicy Default = new("SIGTERM", 10_000);
 }
 
-/// <summary>A name under which healthy instances are found.</summary>
-/// <param name="Host">DNS name, or a <see cref="HostPattern"/>.</param>
-/// <param name="Port">Name of one of its ports.</param>
-/// <param name="ToFollowers">Whether it leads to the copies that follow a primary; else to those that take writes.</param>
+/// <summary>A host name that routes to healthy instances.</summary>
+/// <param name="Host">A DNS name or a <see cref="HostPattern"/>.</param>
+/// <param name="Port">Name of one of the component's ports.</param>
+/// <param name="ToFollowers">True to route to followers, false to route to the copies that accept writes.</param>
 public sealed record RouteSpec(string Host, string Port, bool ToFollowers = false)
 {
-    /// <summary>Leads there with this path and all below it, such as /api; empty for all that no other route has.</summary>
+    /// <summary>The path prefix of the route, such as /api. Empty matches all paths that no other route matches.</summary>
     public string Path { get; init; } = "";
 }
 

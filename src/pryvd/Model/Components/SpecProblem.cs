@@ -1,5 +1,5 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>What is wrong with a spec, and what to do.</summary>
-/// <param name="Path">Where, in the form of the component file: <c>checks[0].port</c>, <c>environment.HOME</c>.</param>
+/// <summary>A validation error in a spec, with advice on how to fix it.</summary>
+/// <param name="Path">The location in the component file, such as <c>checks[0].port</c> or <c>environment.HOME</c>.</param>
 public sealed record SpecProblem(string Path, string Message);

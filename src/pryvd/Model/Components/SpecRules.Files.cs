@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>Rules of rendered files.</summary>
+/// <summary>Validation of rendered files.</summary>
 public static partial class SpecRules
 {
     private static IEnumerable<SpecProblem> Files(ComponentSpec spec, bool hasVars)
@@ -15,26 +15,26 @@ public static partial class SpecRules
             var file = spec.Files[i];
             if (!IsFilePath(file.Path))
             {
-                yield return new SpecProblem($"files[{i}].path", $"'{Clip.To(file.Path, 64)}' is no path in the instance's own folder of files; use names of letters, digits and ._- joined by /, such as conf.d/site.conf, and no .tmp at the end");
+                yield return new SpecProblem($"files[{i}].path", $"'{Clip.To(file.Path, 64)}' is not a valid path in the instance's folder of files; use names of letters, digits and ._- joined by /, such as conf.d/site.conf, not ending in .tmp");
             }
             else if (spec.Files.Take(i).Any(other => IsWithin(other.Path, file.Path) || IsWithin(file.Path, other.Path)))
             {
-                yield return new SpecProblem($"files[{i}].path", $"{file.Path} is there already, or would be both a file and a folder; give each file a place of its own");
+                yield return new SpecProblem($"files[{i}].path", $"{file.Path} is listed twice, or would be both a file and a folder; give each file its own path");
             }
 
             if (file.Mount.Length > 0 && (spec.Image is null || !IsFolderPath(file.Mount) || spec.Files.Take(i).Any(other => other.Mount == file.Mount)))
             {
-                yield return new SpecProblem($"files[{i}].mount", $"'{Clip.To(file.Mount, 64)}' is no place of its own in a container; give an absolute path there, such as /etc/nginx/nginx.conf");
+                yield return new SpecProblem($"files[{i}].mount", $"'{Clip.To(file.Mount, 64)}' is not a valid, unique path in a container; give an absolute path in the container, such as /etc/nginx/nginx.conf");
             }
 
             if (file.IsWritten && (file.Mount.Length > 0 || !spec.Folders.Values.Contains(file.Path, StringComparer.Ordinal)))
             {
-                yield return new SpecProblem($"files[{i}].written", $"a file that the program writes is data: name it under data, as {{ {Clip.To(file.Path, 64)}: /PATH/IN/THE/CONTAINER }}, and leave mount out");
+                yield return new SpecProblem($"files[{i}].written", $"a file that the program writes is data: list it under data, as {{ {Clip.To(file.Path, 64)}: /PATH/IN/THE/CONTAINER }}, and remove mount");
             }
 
             if (file.Owner is { } owner && !IsUserName(owner))
             {
-                yield return new SpecProblem($"files[{i}].owner", $"'{Clip.To(owner, 64)}' is no user name");
+                yield return new SpecProblem($"files[{i}].owner", $"'{Clip.To(owner, 64)}' is not a valid user name");
             }
 
             foreach (var problem in OnChange(spec, file, $"files[{i}].on_change", hasVars))
@@ -48,7 +48,7 @@ public static partial class SpecRules
     {
         if (file.OnChange == FileChange.Signal && (file.Signal == "SIGKILL" || !Signals.Contains(file.Signal, StringComparer.Ordinal)))
         {
-            yield return new SpecProblem($"{path}.signal", $"'{Clip.To(file.Signal, 64)}' is no signal to tell of a change with; use one of {string.Join(", ", Signals.Where(signal => signal != "SIGKILL"))}");
+            yield return new SpecProblem($"{path}.signal", $"'{Clip.To(file.Signal, 64)}' is not a valid reload signal; use one of {string.Join(", ", Signals.Where(signal => signal != "SIGKILL"))}");
         }
 
         if (file.OnChange == FileChange.Command)

@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Components;
 
-/// <content>Components on each node, and at set times.</content>
+/// <summary>Validation of per-node components, standbys and schedules.</summary>
 public static partial class SpecRules
 {
     private const int ScheduleCharacters = 128;
@@ -14,17 +14,17 @@ public static partial class SpecRules
 
         if (spec.Count != 0)
         {
-            yield return new SpecProblem("count", "it has an instance on each node, so there is no number of them; apply a file with another count");
+            yield return new SpecProblem("count", "the component has an instance on each node, so its count cannot be set; apply a file with another count");
         }
 
         if (spec.IsReplicated)
         {
-            yield return new SpecProblem("replicas", "a copy on another node would be beside the instance of that node; leave replicas out, or give count a number");
+            yield return new SpecProblem("replicas", "with an instance on each node, a replica would share a node with another instance; remove replicas, or set count to a number");
         }
 
         if (spec.Home is HomePolicy.Move or HomePolicy.Standby)
         {
-            yield return new SpecProblem("home", "an instance of each node stays with its node, so it cannot move; leave home out");
+            yield return new SpecProblem("home", "with an instance on each node, instances cannot move; remove home");
         }
     }
 
@@ -37,24 +37,28 @@ public static partial class SpecRules
 
         if (spec.StandbyMs is not (null or 0) && !Standbys.AreOf(spec))
         {
-            yield return new SpecProblem("standby", spec.OnEachNode ? "an instance of each node stays with its node, so a copy elsewhere is of no use; leave standby out"
-                : spec.IsReplicated ? "its replicas are copies that are newer than any standby; leave standby or replicas out"
-                : $"there is no data to copy with 'home: {spec.Home.Word()}'; leave standby or home out");
+            var message = spec switch
+            {
+                { OnEachNode: true } => "with an instance on each node, instances cannot move, so a standby is of no use; remove standby",
+                { IsReplicated: true } => "replicas are newer than any standby; remove either standby or replicas",
+                _ => $"there is no data to copy with 'home: {spec.Home.Word()}'; remove either standby or home",
+            };
+            yield return new SpecProblem("standby", message);
         }
 
         if (spec is { Home: HomePolicy.Standby, StandbyMs: 0 })
         {
-            yield return new SpecProblem("standby", "with 'home: standby' it goes on with its standby, and 'standby: none' makes none; leave one of them out");
+            yield return new SpecProblem("standby", "'home: standby' fails over to a standby, but 'standby: none' disables it; remove one of them");
         }
 
         if (spec is { Home: HomePolicy.Standby, IsReplicated: true })
         {
-            yield return new SpecProblem("home", "with replicas another copy takes over, which is newer than any standby; leave home out");
+            yield return new SpecProblem("home", "with replicas, another copy takes over, which is newer than any standby; remove home");
         }
 
         if (spec is { Home: HomePolicy.Standby, Exclusive: false })
         {
-            yield return new SpecProblem("exclusive", "with 'home: standby' it may be given to another node, and must never write in two places; leave exclusive out");
+            yield return new SpecProblem("exclusive", "with 'home: standby' an instance may fail over to another node, and must never write in two places; remove exclusive");
         }
     }
 
@@ -67,21 +71,21 @@ public static partial class SpecRules
 
         if (schedule.At.Length is 0 or > ScheduleCharacters || schedule.Zone.Length is 0 or > ScheduleCharacters)
         {
-            yield return new SpecProblem("schedule", $"a schedule and its time zone have 1 to {ScheduleCharacters} characters");
+            yield return new SpecProblem("schedule", $"a schedule and its time zone must each have 1 to {ScheduleCharacters} characters");
         }
 
         if (spec.Parts.Count > 0)
         {
-            yield return new SpecProblem("schedule", "a component with parts runs all the time; make a component of its own of what runs at set times");
+            yield return new SpecProblem("schedule", "a component with parts runs continuously; move the scheduled work into a separate component");
         }
         else if (!RunOnce.IsOf(spec) || spec.EachBoot)
         {
-            yield return new SpecProblem("schedule", "what runs at set times has to end; write 'run: once', or leave run out");
+            yield return new SpecProblem("schedule", "a scheduled component must exit after each run; write 'run: once', or remove run");
         }
 
         if (spec.Update is not null)
         {
-            yield return new SpecProblem("update", "each run has the newest version, so there is nothing to update step by step; leave update out");
+            yield return new SpecProblem("update", "each run uses the newest version, so there is no rolling update; remove update");
         }
     }
 
@@ -89,7 +93,7 @@ public static partial class SpecRules
     {
         null => [],
         < 0 or > 1_000 => [new SpecProblem("restart.retries", "retries must be from 0 to 1000")],
-        _ when !RunOnce.IsOf(spec) && spec.Schedule is null => [new SpecProblem("restart.retries", "what runs all the time is always started again; add 'run: once', or leave retries out")],
+        _ when !RunOnce.IsOf(spec) && spec.Schedule is null => [new SpecProblem("restart.retries", "a component that runs continuously is always restarted; add 'run: once', or remove retries")],
         _ => [],
     };
 }

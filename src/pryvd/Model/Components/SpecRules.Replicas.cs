@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Components;
 
-/// <content>Rules of replicas.</content>
+/// <summary>Validation of replicas.</summary>
 public static partial class SpecRules
 {
     private static IEnumerable<SpecProblem> Replicas(ComponentSpec spec)
@@ -17,17 +17,17 @@ public static partial class SpecRules
 
         if (!spec.KeepsData)
         {
-            yield return new SpecProblem("replicas", $"replicas keep copies of an instance's data, and with 'home: {spec.Home.Word()}' there is none to keep; leave home out, or raise count for more instances without data");
+            yield return new SpecProblem("replicas", $"replicas keep copies of an instance's data, but with 'home: {spec.Home.Word()}' there is no data; remove home, or raise count for more instances without data");
         }
 
         if (!spec.Exclusive)
         {
-            yield return new SpecProblem("replicas", "only one copy may take writes, and 'exclusive: false' allows two at once; leave exclusive out");
+            yield return new SpecProblem("replicas", "only one copy may accept writes, but 'exclusive: false' allows two at once; remove exclusive");
         }
 
         if (RunOnce.IsOf(spec))
         {
-            yield return new SpecProblem("replicas", "what runs once has no copy that could take its place; leave replicas out");
+            yield return new SpecProblem("replicas", "a component that runs once cannot fail over to a replica; remove replicas");
         }
     }
 }

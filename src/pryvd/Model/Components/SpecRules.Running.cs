@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>Rules of what is run: commands, environment, ports and checks.</summary>
+/// <summary>Validation of commands, environment, ports and checks.</summary>
 public static partial class SpecRules
 {
     private static readonly System.Buffers.SearchValues<char> VariableCharacters =
@@ -39,7 +39,7 @@ public static partial class SpecRules
     {
         if (command.Count == 0 || command[0].Length == 0)
         {
-            yield return new SpecProblem(path, "there is no program; give a list such as [./core, --port, \"${PRYVD_PORT_HTTP}\"]");
+            yield return new SpecProblem(path, "the command is empty; give a list such as [./core, --port, \"${PRYVD_PORT_HTTP}\"]");
             yield break;
         }
 
@@ -50,7 +50,7 @@ public static partial class SpecRules
 
         if (spec.Artifact is null && command[0].Contains('/') && !command[0].StartsWith('/') && !command[0].StartsWith("${", StringComparison.Ordinal))
         {
-            yield return new SpecProblem(path, $"'{Clip.To(command[0], 64)}' would lie in the artifact, but there is none; add artifact, or give an absolute path");
+            yield return new SpecProblem(path, $"'{Clip.To(command[0], 64)}' is a path in the artifact, but there is no artifact; add artifact, or give an absolute path");
         }
 
         for (var i = 0; i < command.Count; i++)
@@ -78,11 +78,11 @@ public static partial class SpecRules
         {
             if (!IsVariableName(name) && !(isPart && spec.Image is not null && IsNameInContainer(name)))
             {
-                yield return new SpecProblem($"environment.{name}", $"'{Clip.To(name, 64)}' is no name of a variable; use letters, digits and _, not a digit first, at most {Names.MaxName}");
+                yield return new SpecProblem($"environment.{name}", $"'{Clip.To(name, 64)}' is not a valid variable name; use at most {Names.MaxName} letters, digits and _, not starting with a digit");
             }
             else if (name.StartsWith(InstanceVariables.Prefix, StringComparison.Ordinal))
             {
-                yield return new SpecProblem($"environment.{name}", $"names that begin with {InstanceVariables.Prefix} are given by the cluster; choose another");
+                yield return new SpecProblem($"environment.{name}", $"names that start with {InstanceVariables.Prefix} are reserved for the cluster; choose another name");
             }
 
             if (value.Length > SpecLimits.ValueCharacters || value.Contains('\0'))
@@ -100,7 +100,7 @@ public static partial class SpecRules
     public static bool IsVariableName(string name) =>
         name.Length is > 0 and <= Names.MaxName && name.AsSpan().IndexOfAnyExcept(VariableCharacters) < 0 && !char.IsAsciiDigit(name[0]);
 
-    /// <summary>Engines take any name, and some programs read such as discovery.type.</summary>
+    /// <summary>Container engines accept almost any variable name, and some programs read names such as discovery.type.</summary>
     private static bool IsNameInContainer(string name) => name.Length is > 0 and <= Names.MaxName && name.AsSpan().IndexOfAny("=\0 \n") < 0;
 
     private static IEnumerable<string> GivenToInstance(ComponentSpec spec) =>
@@ -108,7 +108,7 @@ public static partial class SpecRules
             .Concat(spec.Files.Select(_ => InstanceVariables.Files).Take(1)).Concat(spec.Ports.Select(port => InstanceVariables.PortOf(port.Name)))
             .Concat(InstanceVariables.OfReplicas(spec));
 
-    /// <summary>A prepare step runs once for all instances of a version, so it cannot know one of them.</summary>
+    /// <summary>A prepare step runs once for all instances of a version, so it cannot use per-instance variables.</summary>
     private static IEnumerable<string> GivenToPrepare => InstanceVariables.Common.Except(InstanceVariables.OfOneInstance, StringComparer.Ordinal);
 
     private static string? UnknownVariable(string text, IEnumerable<string> given, bool hasVars)
@@ -116,7 +116,7 @@ public static partial class SpecRules
         var unknown = Placeholders.NamesIn(text).FirstOrDefault(name => !given.Contains(name, StringComparer.Ordinal) && !(hasVars && ClusterVariables.IsName(name)));
         return unknown is null
             ? null
-            : $"nothing gives ${{{Clip.To(unknown, 64)}}} a value here; given are {string.Join(", ", given)}{(hasVars ? ", and var.KEY for variables of the cluster" : "")}. For the text itself write $${{...}}";
+            : $"${{{Clip.To(unknown, 64)}}} is not defined here; the available variables are {string.Join(", ", given)}{(hasVars ? ", and var.KEY for variables of the cluster" : "")}. For the literal text write $${{...}}";
     }
 
     private static IEnumerable<SpecProblem> Ports(ComponentSpec spec)
@@ -133,20 +133,20 @@ public static partial class SpecRules
             var path = $"ports.{name}";
             if (!IsPortName(name))
             {
-                yield return new SpecProblem(path, $"'{Clip.To(name, 64)}' is no name for a port; use letters, digits, - and _, a letter first, at most {SpecLimits.PortNameCharacters}");
+                yield return new SpecProblem(path, $"'{Clip.To(name, 64)}' is not a valid port name; use at most {SpecLimits.PortNameCharacters} letters, digits, - and _, starting with a letter");
             }
             else if (!variables.Add(InstanceVariables.PortOf(name)))
             {
-                yield return new SpecProblem(path, $"two ports would be given as {InstanceVariables.PortOf(name)}; rename one");
+                yield return new SpecProblem(path, $"two ports would use the variable {InstanceVariables.PortOf(name)}; rename one");
             }
 
             if (number is { } value && OutOf(value, 1, SpecLimits.MaxPort))
             {
-                yield return new SpecProblem(path, $"{value} is no port; it is auto or a number from 1 to {SpecLimits.MaxPort}");
+                yield return new SpecProblem(path, $"{value} is not a valid port; use auto or a number from 1 to {SpecLimits.MaxPort}");
             }
             else if (number is { } given && !numbers.Add(given))
             {
-                yield return new SpecProblem(path, $"port {given} is there twice; give each its own number, or auto");
+                yield return new SpecProblem(path, $"port {given} is listed twice; give each port its own number, or auto");
             }
         }
     }
@@ -165,7 +165,7 @@ public static partial class SpecRules
         {
             if (spec.Checks.Take(i).Any(other => other.Name == spec.Checks[i].Name))
             {
-                yield return new SpecProblem($"checks[{i}]", $"two checks are named '{Clip.To(spec.Checks[i].Name, 64)}'; give one another name");
+                yield return new SpecProblem($"checks[{i}]", $"two checks are named '{Clip.To(spec.Checks[i].Name, 64)}'; rename one");
             }
 
             foreach (var problem in Check(spec, spec.Checks[i], $"checks[{i}]", hasVars))
@@ -179,7 +179,7 @@ public static partial class SpecRules
     {
         if (!Names.IsName(check.Name))
         {
-            yield return new SpecProblem($"{path}.name", $"'{Clip.To(check.Name, 64)}' is no name for a check; use letters, digits and ._-");
+            yield return new SpecProblem($"{path}.name", $"'{Clip.To(check.Name, 64)}' is not a valid check name; use letters, digits and ._-");
         }
 
         var usesPort = check.AsksForPath || check.Kind is CheckKind.Tcp or CheckKind.Grpc;
@@ -190,7 +190,7 @@ public static partial class SpecRules
 
         if (check.AsksForPath && (!check.Path.StartsWith('/') || check.Path.AsSpan().IndexOfAny(" \r\n\t\0#") >= 0))
         {
-            yield return new SpecProblem($"{path}.{check.Kind.Word()}", $"'{Clip.To(check.Path, 64)}' is no path; it begins with / and has no spaces");
+            yield return new SpecProblem($"{path}.{check.Kind.Word()}", $"'{Clip.To(check.Path, 64)}' is not a valid path; it must start with / and have no spaces");
         }
 
         if (check.Path.Length > SpecLimits.PathCharacters)

@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Components;
 
-/// <content>What a file says of updates.</content>
+/// <summary>Validation of the update policy.</summary>
 public static partial class SpecRules
 {
     private static IEnumerable<SpecProblem> Update(ComponentSpec spec)
@@ -32,7 +32,7 @@ public static partial class SpecRules
 
         if (policy.BringsDataBack && (!Standbys.AreOf(spec) || spec.StandbyMs == 0))
         {
-            yield return new SpecProblem("update.rollback", "data comes back from a standby, and this component has none: it keeps no data, has replicas or an instance on each node, or says 'standby: none'");
+            yield return new SpecProblem("update.rollback", "data is rolled back from a standby, but this component has none: it keeps no data, has replicas or an instance on each node, or has 'standby: none'");
         }
 
         foreach (var problem in policy.Verify is { } verify ? Check(spec, verify, "update.verify", hasVars: true) : [])

@@ -3,8 +3,8 @@ using System.Text;
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// What every spec must fulfil: bounds, references within it, demands that can be met. The file parser shows all problems with
-/// their places, the command refuses with the first.
+/// Validates a spec: its limits, its internal references, and that its requirements can be met. The file parser shows all errors
+/// with their positions, and the command rejects a spec with the first one. That message is stored in the replicated reply.
 /// </summary>
 public static partial class SpecRules
 {
@@ -18,7 +18,10 @@ public static partial class SpecRules
     /// <summary>Whether nodes before 0.4 accept the signal, too.</summary>
     public static bool IsCommonSignal(string name) => Signals.Contains(name, StringComparer.Ordinal);
 
-    /// <summary>Whether components can be stopped with it. Those of real time have numbers: init in a container ends at SIGRTMIN+3.</summary>
+    /// <summary>
+    /// Returns true if the signal may be used to stop a component. Real-time signals are numbered: an init process in a container
+    /// stops on SIGRTMIN+3.
+    /// </summary>
     public static bool IsStopSignal(string name) => Signals.Contains(name, StringComparer.Ordinal) || RareSignals.Contains(name, StringComparer.Ordinal)
         || (name.StartsWith(RealTime, StringComparison.Ordinal) && int.TryParse(name.AsSpan(RealTime.Length), System.Globalization.NumberStyles.None, System.Globalization.CultureInfo.InvariantCulture, out var number) && number is > 0 and <= MostRealTime);
 
@@ -55,7 +58,7 @@ public static partial class SpecRules
     {
         if (!IsComponentName(spec.Name))
         {
-            yield return new SpecProblem("component", $"'{Clip.To(spec.Name, 64)}' is no name for a component; use letters, digits and ._-, a letter or digit first, at most {SpecLimits.NameCharacters}");
+            yield return new SpecProblem("component", $"'{Clip.To(spec.Name, 64)}' is not a valid component name; use at most {SpecLimits.NameCharacters} letters, digits and ._-, starting with a letter or digit");
         }
 
         if (OutOf(spec.Count, 0, ComponentSpec.MaxCount))
@@ -88,7 +91,7 @@ public static partial class SpecRules
 
         if (!IsFileName(artifact.Name))
         {
-            yield return new SpecProblem("artifact", $"'{Clip.To(artifact.Name, 64)}' is no file name; rename the file to letters, digits and ._-, not beginning with a dot");
+            yield return new SpecProblem("artifact", $"'{Clip.To(artifact.Name, 64)}' is not a valid file name; rename the file using letters, digits and ._-, not starting with a dot");
         }
     }
 
@@ -111,7 +114,7 @@ public static partial class SpecRules
 
         if (OutOf(spec.Priority, 0, 100))
         {
-            yield return new SpecProblem("priority", $"priority is {spec.Priority}; it is a number from 0 to 100, the higher first");
+            yield return new SpecProblem("priority", $"priority is {spec.Priority}; it must be from 0 to 100, and higher priorities are placed first");
         }
     }
 
@@ -120,7 +123,7 @@ public static partial class SpecRules
         var limits = spec.Limits;
         if (limits != ResourceLimits.None && spec.Driver == Driver.Process)
         {
-            yield return new SpecProblem("limits", $"limits are held by systemd or a container engine, and the driver is {spec.Driver.Word()}; add 'driver: systemd', or leave limits out");
+            yield return new SpecProblem("limits", $"limits are enforced by systemd or a container engine, but the driver is {spec.Driver.Word()}; add 'driver: systemd', or remove limits");
         }
 
         if (OutOf(limits.CpuMillis, 0, SpecLimits.MaxCpuMillis))
@@ -151,7 +154,7 @@ public static partial class SpecRules
             var constraint = spec.Constraints[i];
             if (!Names.IsName(constraint.Key))
             {
-                yield return new SpecProblem($"constraints[{i}].tag", $"'{Clip.To(constraint.Key, 64)}' is no key of a tag; use letters, digits and ._-");
+                yield return new SpecProblem($"constraints[{i}].tag", $"'{Clip.To(constraint.Key, 64)}' is not a valid tag key; use letters, digits and ._-");
             }
 
             if (constraint.Values.Count > SpecLimits.ConstraintValues || constraint.Values.Any(value => value.Length > TagSet.MaxValue))
@@ -161,7 +164,7 @@ public static partial class SpecRules
 
             if (AllowsTooFewNodes(spec, constraint))
             {
-                yield return new SpecProblem($"constraints[{i}]", $"{spec.Copies} instances with a fixed port cannot run on {constraint.Values.Count} {(constraint.Values.Count == 1 ? "node" : "nodes")}: each node gives a port once. Allow more nodes, lower the count, or let the port be auto");
+                yield return new SpecProblem($"constraints[{i}]", $"{spec.Copies} instances with a fixed port cannot run on {constraint.Values.Count} {(constraint.Values.Count == 1 ? "node" : "nodes")}: a port can be used only once per node. Allow more nodes, lower the count, or set the port to auto");
             }
         }
     }
@@ -174,7 +177,7 @@ public static partial class SpecRules
     {
         if (spec.StaysIn.Length > 0 && !Names.IsName(spec.StaysIn))
         {
-            yield return new SpecProblem("stays_in", $"'{Clip.To(spec.StaysIn, 64)}' is no place; it is datacenter, group or the key of a tag");
+            yield return new SpecProblem("stays_in", $"'{Clip.To(spec.StaysIn, 64)}' is not a valid location; use datacenter, group or the key of a tag");
         }
 
         if (spec.Spread.Count > SpecLimits.SpreadDomains)
@@ -186,15 +189,15 @@ public static partial class SpecRules
         {
             if (spec.Spread[i] == "node")
             {
-                yield return new SpecProblem($"spread[{i}]", "instances are always spread over nodes last; leave 'node' out");
+                yield return new SpecProblem($"spread[{i}]", "instances are always spread over nodes last; remove 'node'");
             }
             else if (!Names.IsName(spec.Spread[i]))
             {
-                yield return new SpecProblem($"spread[{i}]", $"'{Clip.To(spec.Spread[i], 64)}' is no failure domain; it is datacenter, group or the key of a tag");
+                yield return new SpecProblem($"spread[{i}]", $"'{Clip.To(spec.Spread[i], 64)}' is not a valid failure domain; use datacenter, group or the key of a tag");
             }
             else if (spec.Spread.Take(i).Contains(spec.Spread[i], StringComparer.Ordinal))
             {
-                yield return new SpecProblem($"spread[{i}]", $"'{spec.Spread[i]}' is there twice; name each failure domain once");
+                yield return new SpecProblem($"spread[{i}]", $"'{spec.Spread[i]}' is listed twice; name each failure domain once");
             }
         }
     }
@@ -229,7 +232,7 @@ public static partial class SpecRules
 
         if (!IsStopSignal(stop.Signal))
         {
-            yield return new SpecProblem("stop.signal", $"'{Clip.To(stop.Signal, 64)}' is no signal to stop with; use one such as {string.Join(", ", Signals)}, or SIGRTMIN+3");
+            yield return new SpecProblem("stop.signal", $"'{Clip.To(stop.Signal, 64)}' is not a valid stop signal; use one such as {string.Join(", ", Signals)}, or SIGRTMIN+3");
         }
 
         if (Time("stop.grace", stop.GraceMs, 0, SpecLimits.DayMs) is { } grace)
@@ -239,17 +242,17 @@ public static partial class SpecRules
 
         if (spec.User is { } user && !IsUserName(user))
         {
-            yield return new SpecProblem("user", $"'{Clip.To(user, 64)}' is no user name");
+            yield return new SpecProblem("user", $"'{Clip.To(user, 64)}' is not a valid user name");
         }
 
         if (spec is { Capabilities.Count: > 0, Image: not null })
         {
-            yield return new SpecProblem("capabilities", "a container gets them from its engine; write 'container: { cap_add: [...] }'");
+            yield return new SpecProblem("capabilities", "a container gets its capabilities from the engine; write 'container: { cap_add: [...] }'");
         }
 
         if (spec.Capabilities.FirstOrDefault(name => !Capabilities.All.Contains(name)) is { } odd)
         {
-            yield return new SpecProblem("capabilities", $"'{Clip.To(odd, 64)}' is no capability, such as NET_BIND_SERVICE.{Nearest.Hint(Clip.To(odd, 64), Capabilities.All)}");
+            yield return new SpecProblem("capabilities", $"'{Clip.To(odd, 64)}' is not a known capability, such as NET_BIND_SERVICE.{Nearest.Hint(Clip.To(odd, 64), Capabilities.All)}");
         }
 
         if (logs.FileBytes is < SpecLimits.MinLogFileBytes or > SpecLimits.MaxLogFileBytes)
@@ -277,15 +280,15 @@ public static partial class SpecRules
             var path = $"routes.{host}{route.Path}";
             if (!IsHostName(HostPattern.Example(host)))
             {
-                yield return new SpecProblem(path, $"'{Clip.To(host, 64)}' is no host name; use lower-case letters, digits and - in labels of at most 63, joined by dots");
+                yield return new SpecProblem(path, $"'{Clip.To(host, 64)}' is not a valid host name; use labels of at most 63 lower-case letters, digits and -, joined by dots");
             }
             else if (route.Path.Length > 0 && !IsRoutePath(route.Path))
             {
-                yield return new SpecProblem(path, $"'{Clip.To(route.Path, 64)}' is no path of a route; it begins with /, and has letters, digits and ._~- between single slashes");
+                yield return new SpecProblem(path, $"'{Clip.To(route.Path, 64)}' is not a valid route path; it must start with / and have letters, digits and ._~- between single slashes");
             }
             else if (!hosts.Add(host + route.Path))
             {
-                yield return new SpecProblem(path, $"host {host} is there twice; route each to one port");
+                yield return new SpecProblem(path, $"host {host} is listed twice; route each host to one port");
             }
 
             if (NoSuchPort(spec, port) is { } problem)
@@ -295,7 +298,7 @@ public static partial class SpecRules
 
             if (toFollowers && !spec.IsReplicated)
             {
-                yield return new SpecProblem(path, "it leads to followers, and there are none; add replicas, or leave role out");
+                yield return new SpecProblem(path, "the route leads to followers, but there are none; add replicas, or remove role");
             }
         }
     }
@@ -312,7 +315,7 @@ public static partial class SpecRules
 
     private static IEnumerable<SpecProblem> Traffic(ComponentSpec spec) => spec.Traffic.Length == 0 || IsFileName(spec.Traffic)
         ? []
-        : [new SpecProblem("traffic", $"'{Clip.To(spec.Traffic, 64)}' is no file name; it is a file in the instance's data folder itself, such as access.json")];
+        : [new SpecProblem("traffic", $"'{Clip.To(spec.Traffic, 64)}' is not a valid file name; name a file directly in the instance's data folder, such as access.json")];
 
     private static bool IsFileName(string name) => name.Length <= SpecLimits.FileNameCharacters && Names.IsName(name) && name[0] is not ('.' or '-');
 
@@ -339,7 +342,7 @@ public static partial class SpecRules
 
     private static bool OutOf(long value, long least, long most) => value < least || value > most;
 
-    private static SpecProblem TooMany(string path, int count, int most) => new(path, $"{count} entries are more than the {most} that are allowed");
+    private static SpecProblem TooMany(string path, int count, int most) => new(path, $"there are {count} entries; at most {most} are allowed");
 
     private static SpecProblem? Time(string path, int ms, int leastMs, int mostMs) => OutOf(ms, leastMs, mostMs)
         ? new SpecProblem(path, $"{path[(path.LastIndexOf('.') + 1)..]} must be from {Span(leastMs)} to {Span(mostMs)}")

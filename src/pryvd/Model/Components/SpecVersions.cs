@@ -3,11 +3,13 @@ using System.Text.Json;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>Since which version of the command set nodes can read a spec.</summary>
+/// <summary>Determines the version of the command set that nodes need in order to read a spec.</summary>
 public static class SpecVersions
 {
-    /// <param name="specJson">A spec as text. One that cannot be read is nobody's, and refused when it is applied.</param>
-    /// <param name="newest">The newest version that this program knows.</param>
+    /// <summary>Returns the lowest version that supports the spec.</summary>
+    /// <param name="specJson">The spec as JSON. An unreadable spec needs no particular version, and is rejected when it is
+    /// applied.</param>
+    /// <param name="newest">The newest version that this build supports.</param>
     public static uint Of(string specJson, uint newest)
     {
         try
@@ -23,7 +25,7 @@ public static class SpecVersions
         }
     }
 
-    /// <summary>Earlier nodes read the number and start one program.</summary>
+    /// <summary>Older nodes accept a part's count but start only one process.</summary>
     private static bool HasSeveralOfPart(JsonElement spec) =>
         spec.TryGetProperty("parts", out var parts) && parts.EnumerateArray().Any(part => part.TryGetProperty("count", out var count) && count.GetInt32() != 1);
 }

@@ -1,9 +1,11 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>What a node says of a standby that it keeps. It changes with each round, so nothing of it is replicated.</summary>
-/// <param name="MomentMs">The copy is the home as it was then, in the cluster's time. 0 while none is whole yet.</param>
-/// <param name="HeldMs">For how long the instance stood still for the last round; 0 where that was not needed.</param>
-/// <param name="Problem">Why the last round made no newer copy, in words for people; empty when it did.</param>
+/// <summary>
+/// The status of a standby, as reported by the standby node. It changes with every copy round, so it is not replicated.
+/// </summary>
+/// <param name="MomentMs">Cluster time at which the home had the contents of the copy, or 0 until a copy is complete.</param>
+/// <param name="HeldMs">How long the instance was paused for the last round, or 0 if no pause was needed.</param>
+/// <param name="Problem">Why the last round produced no newer copy, or empty if it succeeded.</param>
 public sealed record StandbyCopy(long MomentMs, int HeldMs, string Problem)
 {
     public bool IsWhole => MomentMs > 0;
@@ -14,11 +16,11 @@ public sealed record StandbyCopy(long MomentMs, int HeldMs, string Problem)
     /// <summary>The <see cref="Copies.DataHistory.StandbyTerm"/> in which the copy was made.</summary>
     public long Term { get; init; }
 
-    /// <summary>The copy from before an update; null for none.</summary>
+    /// <summary>The copy from before an update, or null.</summary>
     public KeptCopy? Kept { get; init; }
 }
 
-/// <summary>A copy that no round changes, because it was made just before an instance got a new version.</summary>
-/// <param name="Version">That new one, of the component.</param>
-/// <param name="MomentMs">As of a standby.</param>
+/// <summary>A copy taken just before an instance got a new version. Later rounds do not change it.</summary>
+/// <param name="Version">The new version of the component.</param>
+/// <param name="MomentMs">Cluster time at which the home had the contents of the copy.</param>
 public sealed record KeptCopy(long Version, long MomentMs);

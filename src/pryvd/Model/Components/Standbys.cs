@@ -1,24 +1,45 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>Which instances have a standby: a whole copy of the home on another node, as the home was at one moment (S8).</summary>
+/// <summary>Decides which instances have a standby: a complete point-in-time copy of the home on another node (S8).</summary>
 public static class Standbys
 {
     public const int LeastMs = 1_000;
     public const int MostMs = SpecLimits.DayMs;
 
-    /// <summary>Where its file wants a standby and does not say how often.</summary>
+    /// <summary>Used when a component needs a standby and no interval is configured.</summary>
     private const int UsualMs = 60_000;
 
-    /// <summary>Whether there is something to copy. Replicas are copies themselves, and what each node has stays there.</summary>
+    /// <summary>
+    /// Returns true if there is data to copy. Replicas are already copies, and per-node instances stay on their node.
+    /// </summary>
     public static bool AreOf(ComponentSpec spec) => spec is { KeepsData: true, IsReplicated: false, OnEachNode: false };
 
-    /// <summary>How often they are brought up to date; 0 for none.</summary>
-    public static int EachMs(Settings settings, ComponentSpec spec) => !AreOf(spec) ? 0
-        : spec.StandbyMs ?? (settings.StandbyMs > 0 ? settings.StandbyMs : spec.Home == HomePolicy.Standby || spec.Updating.BringsDataBack ? UsualMs : 0);
+    /// <summary>Returns the interval at which the standbys are updated, or 0 for no standbys.</summary>
+    public static int EachMs(Settings settings, ComponentSpec spec)
+    {
+        if (!AreOf(spec))
+        {
+            return 0;
+        }
 
-    /// <summary>Whether an instance gets a new version only when a copy of its data is kept, with which the former one can come back.</summary>
-    /// <param name="component">With the new version.</param>
-    /// <param name="held">The instance as it is.</param>
+        if (spec.StandbyMs is { } configured)
+        {
+            return configured;
+        }
+
+        if (settings.StandbyMs > 0)
+        {
+            return settings.StandbyMs;
+        }
+
+        return spec.Home == HomePolicy.Standby || spec.Updating.BringsDataBack ? UsualMs : 0;
+    }
+
+    /// <summary>
+    /// Returns true if the instance must not get the new version until a copy of its data is retained for a rollback.
+    /// </summary>
+    /// <param name="component">The component with the new version.</param>
+    /// <param name="held">The instance's current assignment.</param>
     public static bool AreKept(Component component, Assignment held) =>
         component is { Update.IsTrial: true, Spec.Updating.BringsDataBack: true } && held is { HomeMade: true, Spec.Updating.BringsDataBack: true } && held.RunVersion != component.RunVersion;
 }

@@ -1,38 +1,52 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>What a node says of an instance that decides what others do. All else in the detail of a status is for people alone.</summary>
+/// <summary>
+/// The reasons in an instance's status on which other code acts. Everything else in the status detail is only for operators.
+/// </summary>
 public enum StatusNote
 {
     None,
 
-    /// <summary>It was to run once, and has ended with exit code 0. Its state is <see cref="InstanceState.Stopped"/>.</summary>
+    /// <summary>A run-once instance has exited with code 0. Its state is <see cref="InstanceState.Stopped"/>.</summary>
     Done,
 
-    /// <summary>Its checks changed while it runs. It counts as healthy until they have a result, but an update does not go on before.</summary>
+    /// <summary>
+    /// The checks changed while the instance was running. It counts as healthy until they have a result, but an update waits for
+    /// that result.
+    /// </summary>
     ChecksAwaited,
 
-    /// <summary>Variables or files changed that it reads only when it starts. The leader restarts such instances one after the other.</summary>
+    /// <summary>
+    /// Variables or files that the instance reads only at startup have changed. The leader restarts such instances one at a time.
+    /// </summary>
     RestartAwaited,
 
-    /// <summary>It goes on while the files of its new version are made.</summary>
+    /// <summary>The instance keeps running while the files of its new version are rendered.</summary>
     FilesAwaited,
 
-    /// <summary>It goes on with a former file, because the new one could not be made.</summary>
+    /// <summary>
+    /// The instance keeps running with the previous content of a file, because the new content could not be rendered.
+    /// </summary>
     FormerFile,
 
-    /// <summary>A template of it does more than it may, and will fail again whatever is set later.</summary>
+    /// <summary>A template did something that is not allowed, and will fail again regardless of later variable changes.</summary>
     TemplateRefused,
 
-    /// <summary>Its version was verified.</summary>
+    /// <summary>The instance's version was verified.</summary>
     Verified,
 
-    /// <summary>It goes on while the hook <c>release</c> of its new version runs.</summary>
+    /// <summary>The instance keeps running while the <c>release</c> hook of its new version runs.</summary>
     Releasing,
 
-    /// <summary>It goes on, because its new version cannot be had on its node, or its hook <c>release</c> has failed.</summary>
+    /// <summary>
+    /// The instance keeps running its old version, because the new one is unavailable on its node or the <c>release</c> hook
+    /// failed.
+    /// </summary>
     GivenUp,
 
-    /// <summary>Another program of the machine listens on a port that the cluster chose for it. It gets another one.</summary>
+    /// <summary>
+    /// Another process on the machine listens on a port that the cluster assigned. The instance will get another port.
+    /// </summary>
     PortTaken,
 
     /// <summary>The instance is healthy, but its configuration is incomplete, so it could not start again after a stop.</summary>

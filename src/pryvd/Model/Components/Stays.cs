@@ -1,15 +1,15 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// Data that has to stay where it is (<see cref="ComponentSpec.StaysIn"/>): a component names a datacenter, a group or a tag, and no other node may get an instance than those that have the
-/// same as its node. That is one more constraint, which each instance has of its own.
+/// Keeps data within a boundary (<see cref="ComponentSpec.StaysIn"/>). A component names datacenter, group or a tag, and an
+/// instance may only move to nodes with the same value as its current node. This acts as an additional constraint per instance.
 /// </summary>
 public static class Stays
 {
     private const string Datacenter = "datacenter";
     private const string Group = "group";
 
-    /// <summary>Of a node as components see it: datacenter, group and name are tags, too.</summary>
+    /// <summary>Returns a node's tag as components see it: datacenter, group and node name count as tags.</summary>
     public static string? TagOf(Node node, string key) => key switch
     {
         Datacenter => node.Datacenter,
@@ -18,29 +18,38 @@ public static class Stays
         _ => Duties.TagOf(node, key) ?? node.EffectiveTags.Items.GetValueOrDefault(key),
     };
 
-    /// <summary>What is demanded of all nodes that may get the instance; null for nothing.</summary>
-    private static TagConstraint? DemandOf(ClusterState state, InstanceId instance, ComponentSpec spec, Node? first) =>
-        spec.StaysIn.Length == 0 || (NodeOf(state, instance) ?? first) is not { } node ? null
-        : TagOf(node, spec.StaysIn) is { Length: > 0 } value ? new TagConstraint(spec.StaysIn, [value], Not: false)
-        : new TagConstraint(spec.StaysIn, [], Not: true);
+    /// <summary>Returns the constraint for nodes that may get the instance, or null if there is none.</summary>
+    private static TagConstraint? DemandOf(ClusterState state, InstanceId instance, ComponentSpec spec, Node? first)
+    {
+        if (spec.StaysIn.Length == 0 || (NodeOf(state, instance) ?? first) is not { } node)
+        {
+            return null;
+        }
 
-    /// <summary>The spec as it holds for one instance.</summary>
-    /// <param name="state">Of the cluster.</param>
-    /// <param name="instance">It.</param>
-    /// <param name="spec">Of its component.</param>
-    /// <param name="first">Where its data begins, as long as the state has no node for it.</param>
+        return TagOf(node, spec.StaysIn) is { Length: > 0 } value
+            ? new TagConstraint(spec.StaysIn, [value], Not: false)
+            : new TagConstraint(spec.StaysIn, [], Not: true);
+    }
+
+    /// <summary>Returns the spec with the instance's residency constraint added.</summary>
+    /// <param name="state">The cluster state.</param>
+    /// <param name="instance">The instance to place.</param>
+    /// <param name="spec">The spec of the instance's component.</param>
+    /// <param name="first">The node on which the data starts, used while the state has no node for the instance.</param>
     public static ComponentSpec SpecOf(ClusterState state, InstanceId instance, ComponentSpec spec, Node? first = null) =>
         DemandOf(state, instance, spec, first) is { } demand ? spec with { Constraints = [.. spec.Constraints, demand] } : spec;
 
-    /// <summary>Whether data of one instance may go to another one of its component.</summary>
+    /// <summary>Returns true if data may move from one instance to another instance of the same component.</summary>
     public static bool Allows(ClusterState state, InstanceId from, InstanceId to) =>
         state.Running.Components.GetValueOrDefault(from.Component)?.Spec.StaysIn is not { Length: > 0 } key
         || (NodeOf(state, from) is { } source && NodeOf(state, to) is { } target && (TagOf(source, key) ?? "") == (TagOf(target, key) ?? ""));
 
-    /// <summary>The key by which people name places of a component.</summary>
+    /// <summary>Returns the tag key that defines the component's boundary, or an empty string.</summary>
     public static string KeyOf(ClusterState state, string component) => state.Running.Components.GetValueOrDefault(component)?.Spec.StaysIn ?? "";
 
-    /// <summary>Also one that was taken out of the cluster: the data comes back in the same place.</summary>
+    /// <summary>
+    /// Also returns a node that was removed from the cluster, so that the data is restored within the same boundary.
+    /// </summary>
     private static Node? NodeOf(ClusterState state, InstanceId instance) =>
         (state.Running.Assignments.ServingOf(instance) ?? state.Running.Assignments.CopiesOf(instance).FirstOrDefault()) is { } held ? state.Nodes.Find(held.Node) : null;
 }

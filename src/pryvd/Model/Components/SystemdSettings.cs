@@ -1,8 +1,8 @@
 namespace Pryvd.Model.Components;
 
 /// <summary>
-/// What the unit of an instance gets beside the usual, under the names that systemd has for it: systemd.exec(5), systemd.service(5), systemd.kill(5) and
-/// systemd.resource-control(5). What other keys of component files say is not among them.
+/// Additional settings for an instance's unit, named as in systemd.exec(5), systemd.service(5), systemd.kill(5) and
+/// systemd.resource-control(5). Settings that other keys of the component file cover are excluded.
 /// </summary>
 public static class SystemdSettings
 {
@@ -10,7 +10,7 @@ public static class SystemdSettings
     public const string KillMode = "KillMode";
     public const string Stop = "ExecStop";
 
-    /// <summary>Each may be there several times and adds to those before.</summary>
+    /// <summary>Settings that may be repeated, with each value adding to the previous ones.</summary>
     private static readonly HashSet<string> Lists = Words("""
         ExecCondition ExecStartPre ExecStartPost ExecReload ExecStop ExecStopPost
         SupplementaryGroups PassEnvironment UnsetEnvironment CapabilityBoundingSet SecureBits
@@ -44,13 +44,13 @@ public static class SystemdSettings
 
     public static bool IsList(string name) => Lists.Contains(name);
 
-    /// <summary>Whether a text stays in its line of a unit's file.</summary>
+    /// <summary>Returns true if the value cannot spill over into another line of a unit file.</summary>
     public static bool IsOneLine(string text) => text.AsSpan().IndexOfAny("\0\n\r") < 0 && !text.EndsWith('\\');
 
-    /// <summary>The section of a unit's file that has a setting.</summary>
+    /// <summary>Returns the section of the unit file to which a setting belongs.</summary>
     public static string SectionOf(string name) => name == "RequiresMountsFor" ? "Unit" : "Service";
 
-    /// <summary>The words that a setting may have; null where systemd judges it.</summary>
+    /// <summary>Returns the allowed values of a setting, or null if validation is left to systemd.</summary>
     public static IReadOnlyList<string>? WordsOf(string name) => name switch
     {
         Type => ["simple", "exec", "forking", "notify", "notify-reload", "dbus", "idle"],
@@ -58,7 +58,7 @@ public static class SystemdSettings
         _ => null,
     };
 
-    /// <summary>The key of component files that says what a setting of systemd says; null for none.</summary>
+    /// <summary>Returns the component file key that replaces a systemd setting, or null.</summary>
     public static string? KeyFor(string name) => name switch
     {
         "ExecStart" => "command",

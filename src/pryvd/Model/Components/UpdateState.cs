@@ -1,47 +1,49 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>How far the update to the present version of a component is.</summary>
+/// <summary>The stage of the update to a component's current version.</summary>
 public enum UpdateStage
 {
-    /// <summary>It is done, or nothing is tried out: a failure halts the update, and a person decides.</summary>
+    /// <summary>The update is finished, or is not a trial. A failure halts it until an operator decides.</summary>
     None,
 
-    /// <summary>The first instances try the new version, and the others wait.</summary>
+    /// <summary>The canary instances run the new version while the others wait.</summary>
     Canary,
 
-    /// <summary>One after the other gets it.</summary>
+    /// <summary>The instances get the new version one after another.</summary>
     Rolling,
 
-    /// <summary>As before, and nobody waits how long an instance stays healthy: a person promoted it.</summary>
+    /// <summary>
+    /// Like rolling, but without waiting for instances to stay healthy, because an operator promoted the version.
+    /// </summary>
     Promoted,
 
-    /// <summary>A version that ran before comes back. It is not tried out again, and does not go back in turn.</summary>
+    /// <summary>A previous version is being restored. It is not tried out again and is never rolled back itself.</summary>
     Returning,
 }
 
-/// <summary>The update of a component, as the planner goes on from it.</summary>
-/// <param name="IsPaused">No instance gets another version until a person resumes it.</param>
-/// <param name="Failed">The version that failed, so that the present one came back; 0 for none.</param>
-/// <param name="Reason">Why it failed.</param>
+/// <summary>The state of a component's update, from which the planner continues.</summary>
+/// <param name="IsPaused">If true, no instance gets another version until an operator resumes the update.</param>
+/// <param name="Failed">The version whose failure caused the rollback to the current one, or 0.</param>
+/// <param name="Reason">Why that version failed.</param>
 public sealed record UpdateState(UpdateStage Stage, bool IsPaused, long Failed, string Reason)
 {
     public static readonly UpdateState None = new(UpdateStage.None, IsPaused: false, 0, "");
 
-    /// <summary>Whether a failure of the new version is answered by its policy.</summary>
+    /// <summary>True if the update policy handles a failure of the new version.</summary>
     public bool IsTrial => Stage is UpdateStage.Canary or UpdateStage.Rolling or UpdateStage.Promoted;
 
     /// <summary>
-    /// Whether an instance in that state halts the update, or fails the version that is tried out. A first crash does not fail that one: its node starts it
-    /// again, until its deadline or a crash loop.
+    /// Returns true if an instance in this state halts the update or fails the version on trial. A single crash does not fail a
+    /// trial: the node restarts the instance until the deadline or a crash loop.
     /// </summary>
     public bool IsEndedBy(InstanceState state) =>
         state is InstanceState.CrashLoop or InstanceState.GaveUp or InstanceState.Failed or InstanceState.Unhealthy or InstanceState.DataLost || (state == InstanceState.Backoff && !IsTrial);
 
-    /// <summary>Where the update to a new version begins.</summary>
-    /// <param name="former">The component as it was; null when it is new, and there is nothing to take care of.</param>
-    /// <param name="item">With its new spec and run version.</param>
-    /// <param name="isReturn">Whether the spec is that of a former version, which a rollback brings back.</param>
-    /// <param name="byDefault">Whether a version is tried out although its file says nothing of updates.</param>
+    /// <summary>Returns the initial state of the update to a new version.</summary>
+    /// <param name="former">The component before the change, or null if it is new and needs no update.</param>
+    /// <param name="item">The component with its new spec and run version.</param>
+    /// <param name="isReturn">True if a rollback restores the spec of a previous version.</param>
+    /// <param name="byDefault">Whether a version is tried out even if its file has no update policy.</param>
     public static UpdateState Begin(Component? former, Component item, bool isReturn, bool byDefault = true)
     {
         var isPaused = former?.Update.IsPaused ?? false;
@@ -55,10 +57,18 @@ public sealed record UpdateState(UpdateStage Stage, bool IsPaused, long Failed, 
             return former.Update;
         }
 
-        var stage = isReturn ? UpdateStage.Returning : item.Spec.Updating.Canaries > 0 ? UpdateStage.Canary : UpdateStage.Rolling;
+        if (isReturn)
+        {
+            return None with { Stage = UpdateStage.Returning, IsPaused = isPaused };
+        }
+
+        var stage = item.Spec.Updating.Canaries > 0 ? UpdateStage.Canary : UpdateStage.Rolling;
         return None with { Stage = stage, IsPaused = isPaused };
     }
 
-    /// <summary>What ends by itself has done its work with the version before. That one must not do it again because the new one failed.</summary>
+    /// <summary>
+    /// A scheduled or run-once component has already done its work with the previous version. A rollback must not make that
+    /// version do the work again.
+    /// </summary>
     private static bool RunsOn(ComponentSpec spec) => spec.Schedule is null && !RunOnce.IsOf(spec);
 }

@@ -3,17 +3,17 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>How far the cluster is with what was asked of a component as a whole.</summary>
+/// <summary>The phase of an update or restart of a whole component.</summary>
 public enum UpdateStanding
 {
-    /// <summary>There is nothing to tell.</summary>
+    /// <summary>There is nothing to report.</summary>
     None,
     Updating,
 
-    /// <summary>Its instances restart one after the other.</summary>
+    /// <summary>The instances are restarting one after another.</summary>
     Restarting,
 
-    /// <summary>For a person to promote it.</summary>
+    /// <summary>The update is waiting for an operator to promote it.</summary>
     Waiting,
     Paused,
     Halted,
@@ -22,8 +22,8 @@ public enum UpdateStanding
 }
 
 /// <summary>
-/// How the update or restart of a component stands, with the reason. It is told by the replicated state alone, so every node can answer, and by the rule by which
-/// the planner goes on. The command line, the dashboard and the metrics show this.
+/// The phase of a component's update or restart, with the reason. It is derived from the replicated state alone, with the
+/// planner's rules, so every node can answer. The command line, the dashboard and the metrics show it.
 /// </summary>
 public sealed record UpdateStory(UpdateStanding Standing, string Detail)
 {
@@ -47,11 +47,11 @@ public sealed record UpdateStory(UpdateStanding Standing, string Detail)
         var wanted = running.Assignments.Of(component.Name).Where(held => held.Wanted && component.Spec.Has(held.Instance)).ToList();
         var updated = wanted.Where(held => held.RunVersion == component.RunVersion).ToList();
 
-        // Where there are no instances, nothing ends the stage, and nobody is to wait for that.
+        // Without instances the stage never ends, so it must not count as in progress.
         var isUnderWay = updated.Count < wanted.Count || (component.Update.Stage != UpdateStage.None && running.Assignments.Of(component.Name).Any(held => component.Spec.Has(held.Instance)));
         var failed = component.Update.Failed > 0 ? $"version {component.Update.Failed} failed: {component.Update.Reason}" : "";
 
-        // Those on nodes that are away get the new version when they are back, and hold up no restart.
+        // Instances on unresponsive or removed nodes get the new version when they return, and do not block a restart.
         var isToCome = component.Update.Stage == UpdateStage.None && wanted.TrueForAll(held => held.RunVersion == component.RunVersion || state.Nodes.Find(held.Node) is null or { IsSilent: true } or { IsGone: true });
         if ((!isUnderWay || isToCome) && OfRestart(state, component, wanted) is { } restart)
         {
@@ -68,11 +68,22 @@ public sealed record UpdateStory(UpdateStanding Standing, string Detail)
             return failed.Length > 0 ? new UpdateStory(UpdateStanding.RolledBack, failed) : None;
         }
 
-        return Halting(running, component, updated) is { } halting && !WillGoBack(running, component)
-            ? new UpdateStory(UpdateStanding.Halted, halting)
-            : failed.Length > 0 ? new UpdateStory(UpdateStanding.RollingBack, failed)
-            : IsWaiting(running, component, updated, wanted.Count) ? new UpdateStory(UpdateStanding.Waiting, $"{updated[0].Instance} runs well with version {component.Version}; 'pryvd component promote {component.Name}' goes on, 'pryvd component rollback {component.Name}' goes back")
-            : new UpdateStory(UpdateStanding.Updating, $"{Count(updated, wanted)} the new version");
+        if (Halting(running, component, updated) is { } haltReason && !WillGoBack(running, component))
+        {
+            return new UpdateStory(UpdateStanding.Halted, haltReason);
+        }
+
+        if (failed.Length > 0)
+        {
+            return new UpdateStory(UpdateStanding.RollingBack, failed);
+        }
+
+        if (IsWaiting(running, component, updated, wanted.Count))
+        {
+            return new UpdateStory(UpdateStanding.Waiting, $"{updated[0].Instance} is healthy with version {component.Version}; continue with 'pryvd component promote {component.Name}', or roll back with 'pryvd component rollback {component.Name}'");
+        }
+
+        return new UpdateStory(UpdateStanding.Updating, $"{Count(updated, wanted)} the new version");
     }
 
     /// <summary>Why the data of an instance cannot be copied or rolled back without a person; null if nothing is in the way.</summary>
@@ -109,7 +120,7 @@ public sealed record UpdateStory(UpdateStanding Standing, string Detail)
             : null;
     }
 
-    /// <summary>Null when no instance is to restart, or only such on nodes that are away.</summary>
+    /// <summary>Returns null if no restart is pending, or only on nodes that are unavailable.</summary>
     private static UpdateStory? OfRestart(ClusterState state, Component component, List<Assignment> wanted)
     {
         var restarted = wanted.Where(held => !held.IsToRestart(component)).ToList();
@@ -118,14 +129,22 @@ public sealed record UpdateStory(UpdateStanding Standing, string Detail)
             return null;
         }
 
-        return component.Update.IsPaused ? new UpdateStory(UpdateStanding.Paused, $"{Count(restarted, wanted)} restarted; {GoOn(component)}")
-            : Halting(state.Running, component, restarted) is { } halting ? new UpdateStory(UpdateStanding.Halted, halting)
-            : new UpdateStory(UpdateStanding.Restarting, $"{Count(restarted, wanted)} restarted");
+        if (component.Update.IsPaused)
+        {
+            return new UpdateStory(UpdateStanding.Paused, $"{Count(restarted, wanted)} restarted; {GoOn(component)}");
+        }
+
+        if (Halting(state.Running, component, restarted) is { } haltReason)
+        {
+            return new UpdateStory(UpdateStanding.Halted, haltReason);
+        }
+
+        return new UpdateStory(UpdateStanding.Restarting, $"{Count(restarted, wanted)} restarted");
     }
 
     private static string Count(List<Assignment> those, List<Assignment> all) => string.Create(CultureInfo.InvariantCulture, $"{those.Count} of {all.Count} instances have");
 
-    private static string GoOn(Component component) => $"'pryvd component resume {component.Name}' goes on";
+    private static string GoOn(Component component) => $"continue with 'pryvd component resume {component.Name}'";
 
     private static string? Halting(ComponentTables running, Component component, IEnumerable<Assignment> those) => those
         .Select(held => running.StatusOf(held) is { } status && (status.Note == StatusNote.GivenUp || (status.SpecVersion == held.RunVersion && status.Restart == held.Restart)) ? status : null).OfType<InstanceStatus>()

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Pryvd.Model.Components;
 
-/// <summary>The versions of components that are kept, immutable.</summary>
+/// <summary>An immutable table of the retained versions of all components.</summary>
 public sealed record VersionTable
 {
     public static readonly VersionTable Empty = new();
@@ -12,16 +12,21 @@ public sealed record VersionTable
 
     public IEnumerable<ComponentVersion> All => ByComponent.Values.SelectMany(versions => versions.Values);
 
-    /// <summary>Those of one component, the oldest first.</summary>
+    /// <summary>Returns the versions of a component, oldest first.</summary>
     public IReadOnlyList<ComponentVersion> Of(string component) => [.. VersionsOf(component).Values];
 
     public ComponentVersion? Find(string component, long version) => VersionsOf(component).GetValueOrDefault(version);
 
-    /// <summary>What a component goes back to when nobody names a version: the last that differs from the present one and ran. Where none is known to have run, the last that did not fail.</summary>
+    /// <summary>
+    /// Returns the target of a rollback that names no version: the newest earlier version that ran and has a different spec. If
+    /// none is known to have run, the newest one that did not fail.
+    /// </summary>
     public ComponentVersion? Before(Component present) => LastThatRan(present) ?? VersionsOf(present.Name).Values
         .LastOrDefault(item => item.Version < present.Version && item.Fate != VersionFate.Failed && item.SpecJson != present.SpecJson);
 
-    /// <summary>What comes back by itself when the present version fails: the last that ran and differs.</summary>
+    /// <summary>
+    /// Returns the target of an automatic rollback: the newest earlier version that ran and has a different spec.
+    /// </summary>
     public ComponentVersion? LastThatRan(Component present) => VersionsOf(present.Name).Values
         .LastOrDefault(item => item.Version < present.Version && item.Fate == VersionFate.Ran && item.SpecJson != present.SpecJson);
 

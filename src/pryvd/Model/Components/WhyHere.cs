@@ -1,6 +1,8 @@
 namespace Pryvd.Model.Components;
 
-/// <summary>Why an instance is where it is, from what holds now. The reason of its last decision is of that moment: what it names may be over since.</summary>
+/// <summary>
+/// Explains an instance's placement from the current state. The reason stored with the last decision may be outdated.
+/// </summary>
 public static class WhyHere
 {
     public static string Of(ClusterState state, Assignment held)
@@ -10,7 +12,8 @@ public static class WhyHere
             return $"component {component.Name} is stopped";
         }
 
-        // It is being carried out: it is given to its node just now, or taken from there. What runs at set times is there between its runs, too.
+        // The decision is still being carried out: the instance is being placed or removed. A scheduled instance stays placed
+        // between its runs.
         if ((!held.Wanted && held.Spec.Schedule is null) || state.Running.StatusOf(held) is null)
         {
             return held.Reason;
@@ -19,6 +22,6 @@ public static class WhyHere
         var (node, move) = (state.Nodes.Find(held.Node)?.Name ?? held.Node.Value, state.Jobs.GetValueOrDefault(held.HomeJob));
         return held.Spec.KeepsData
             ? $"node {node} is its home{(held.HomeMade ? " and has its data" : "")}{(move is null ? "" : $"; job {move.Id} moved it here ({move.Cause})")}"
-            : $"it was given to node {node}, and stays there until that node is drained, dies or leaves";
+            : $"it was placed on node {node}, and stays there until that node is drained, dies or leaves";
     }
 }

@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Fields;
 
-/// <summary>How a check is written. Its kind is the key that says what it asks.</summary>
+/// <summary>The file and storage format of checks. In a file, the key that names the target also determines the kind.</summary>
 internal static class Checks
 {
     private const int SecondMs = SpecLimits.SecondMs;
@@ -11,23 +11,26 @@ internal static class Checks
 
     private static readonly Shape PortName = new TextShape("the name of a port");
 
-    /// <summary>Of an instance's health.</summary>
+    /// <summary>The format of a health check.</summary>
     public static readonly RecordForm<CheckSpec> Check = Timed(
         Asking(new RecordForm<CheckSpec>(new CheckSpec("", CheckKind.Command, "", "", [], 2 * SecondMs, 2 * SecondMs, 3, 1, 30 * SecondMs)) { OneOf = ["http", "https", "tcp", "grpc", "command"] }, "/health", isWhole: true),
-        "a check that takes longer has failed",
-        "failures in a row that make it unhealthy",
-        "successes in a row that make it healthy again")
-        .Add("startup", Forms.Time.UpTo(SpecLimits.HourMs), c => c.StartupMs, (c, ms) => c with { StartupMs = ms }, "time after its start in which failures do not count", stored: "startup_ms", always: 1);
+        "a check that takes longer fails",
+        "consecutive failures that make the instance unhealthy",
+        "consecutive successes that make the instance healthy again")
+        .Add("startup", Forms.Time.UpTo(SpecLimits.HourMs), c => c.StartupMs, (c, ms) => c with { StartupMs = ms }, "time after a start during which failures do not count", stored: "startup_ms", always: 1);
 
-    /// <summary>Of a new version. It is made to see a result once, so it may take longer than others, and one failure is enough.</summary>
+    /// <summary>
+    /// The format of the check that verifies a new version. It needs only one result, so its default timeout is longer and one
+    /// failure is enough.
+    /// </summary>
     public static readonly RecordForm<CheckSpec> Verify = Timed(
         Asking(new RecordForm<CheckSpec>(new CheckSpec("", CheckKind.Command, "", "", [], 2 * SecondMs, 60 * SecondMs, 1, 1, 0)) { OneOf = ["http", "https", "command"] }, "/version", isWhole: false),
-        "it has failed when it takes longer",
-        "tries in a row that must fail",
-        "tries in a row that must pass")
+        "an attempt that takes longer fails",
+        "consecutive attempts that must fail",
+        "consecutive attempts that must pass")
         .AddStored("startup_ms", Forms.Time, c => c.StartupMs, (c, ms) => c with { StartupMs = ms }, always: 1);
 
-    /// <summary>Who has a single port need not say it in each check.</summary>
+    /// <summary>Fills in the port, so that a component with a single port need not name it in each check.</summary>
     public static CheckSpec WithPort(CheckSpec check, string port) => IsOfPort(check) && check.Port.Length == 0 ? check with { Port = port } : check;
 
     public static CheckSpec WithoutPort(CheckSpec check, string port) => IsOfPort(check) && check.Port == port ? check with { Port = "" } : check;
@@ -49,7 +52,7 @@ internal static class Checks
             new TextShape($"a path, such as {path}"),
             (check, file) => file.Find("https") is YamlText text ? Of(CheckKind.Https, check) with { Path = text.Value } : check,
             (check, _) => check.Kind == CheckKind.Https ? Nodes.Of(check.Path) : null,
-            "the same of a port that speaks HTTPS, with any certificate; proxies then pass requests on to it over HTTPS");
+            "like `http`, for a port that serves HTTPS with any certificate; proxies then forward requests to it over HTTPS");
         if (isWhole)
         {
             form.AddKey(
@@ -57,13 +60,13 @@ internal static class Checks
                 PortName,
                 (check, file) => file.Find("tcp") is YamlText text ? Of(CheckKind.Tcp, check) with { Port = text.Value } : check,
                 (check, _) => check.Kind == CheckKind.Tcp ? Nodes.Of(check.Port) : null,
-                "name of the port that must take a connection");
+                "name of the port that must accept a connection");
             form.AddKey(
                 "grpc",
                 new TextShape("the name of a service, or \"\" for the whole server"),
                 (check, file) => file.Find("grpc") is YamlText text ? Of(CheckKind.Grpc, check) with { Path = text.Value } : check,
                 (check, _) => check.Kind == CheckKind.Grpc ? Nodes.Of(check.Path) : null,
-                "service that the gRPC health protocol must call serving; \"\" for the whole server");
+                "service that must report as serving in the gRPC health protocol; \"\" for the whole server");
         }
 
         form.AddKey(
@@ -84,7 +87,7 @@ internal static class Checks
             PortName,
             (check, file) => IsOfPort(check) ? check with { Port = file.Text("port") } : check,
             (check, _) => IsOfPort(check) && check.Port.Length > 0 ? Nodes.Of(check.Port) : null,
-            $"name of the port for http{(isWhole ? ", https and grpc" : " and https")}; not needed when there is one port alone");
+            $"name of the port for http{(isWhole ? ", https and grpc" : " and https")}; not needed if there is only one port");
         if (isWhole)
         {
             form.AddKey(
@@ -92,7 +95,7 @@ internal static class Checks
                 Forms.Word.Shape,
                 (check, file) => check with { Name = file.Text("name", check.Name) },
                 (check, _) => check.Name == check.Kind.Word() ? null : Nodes.Of(check.Name),
-                "for messages",
+                "name of the check in messages",
                 "its kind");
         }
 
@@ -105,7 +108,7 @@ internal static class Checks
     }
 
     private static RecordForm<CheckSpec> Timed(RecordForm<CheckSpec> form, string timeout, string failures, string successes) => form
-        .Add("every", Forms.Time.UpTo(SpecLimits.HourMs), c => c.IntervalMs, (c, ms) => c with { IntervalMs = ms }, "time between two of them", stored: "interval_ms", always: 1)
+        .Add("every", Forms.Time.UpTo(SpecLimits.HourMs), c => c.IntervalMs, (c, ms) => c with { IntervalMs = ms }, "interval between checks", stored: "interval_ms", always: 1)
         .Add("timeout", Forms.Time.UpTo(FormerTimeoutMs), c => c.TimeoutMs, (c, ms) => c with { TimeoutMs = ms }, timeout, stored: "timeout_ms", always: 1)
         .Add("failures", Forms.Number(1, SpecLimits.CheckFailures).UpTo(FormerFailures), c => c.Failures, (c, count) => c with { Failures = count }, failures, always: 1)
         .Add("successes", Forms.Number(1, 100), c => c.Successes, (c, count) => c with { Successes = count }, successes, always: 1);

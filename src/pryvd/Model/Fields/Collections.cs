@@ -5,10 +5,10 @@ namespace Pryvd.Model.Fields;
 
 internal sealed class TextsForm(Shape shape) : Form<IReadOnlyList<string>>
 {
-    /// <summary>Whether one text stands alone.</summary>
+    /// <summary>If true, a list with one item is written as a plain string.</summary>
     public bool IsShort { get; init; }
 
-    /// <summary>Whether a text is a whole command, with its arguments.</summary>
+    /// <summary>If true, a single string is split into an executable and its arguments.</summary>
     public bool IsCommand { get; init; }
 
     public override Shape Shape => shape;
@@ -24,9 +24,9 @@ internal sealed class TextsForm(Shape shape) : Form<IReadOnlyList<string>>
     public override bool IsSame(IReadOnlyList<string> one, IReadOnlyList<string> other) => one.SequenceEqual(other, StringComparer.Ordinal);
 }
 
-/// <summary>Records in an order.</summary>
-/// <param name="item">Each of them.</param>
-/// <param name="meaning">For messages.</param>
+/// <summary>The codec for an ordered list of records.</summary>
+/// <param name="item">The codec for each record.</param>
+/// <param name="meaning">Describes the list in error messages.</param>
 internal class ListForm<T>(RecordForm<T> item, string meaning) : Form<IReadOnlyList<T>>
 {
     public override Shape Shape => new ListShape(item.Shape, meaning);
@@ -44,12 +44,12 @@ internal class ListForm<T>(RecordForm<T> item, string meaning) : Form<IReadOnlyL
     public override uint Needs(JsonElement stored, uint newest) => stored.EnumerateArray().Aggregate(1u, (needs, one) => Math.Max(needs, item.Needs(one, newest)));
 }
 
-/// <summary>Values by names, stored in the order of the names.</summary>
-/// <param name="value">Each of them.</param>
-/// <param name="shape">Of the whole.</param>
+/// <summary>The codec for a map of named values, stored sorted by name.</summary>
+/// <param name="value">The codec for each value.</param>
+/// <param name="shape">The schema of the whole map.</param>
 internal sealed class MapForm<T>(Form<T> value, Shape shape) : Form<IReadOnlyDictionary<string, T>>
 {
-    /// <summary>The names that releases know, where people cannot choose them.</summary>
+    /// <summary>For a map with a fixed set of names, the names that each release knows.</summary>
     public KnownWords? Known { get; init; }
 
     public override Shape Shape => shape;
@@ -81,7 +81,7 @@ internal sealed class MapForm<T>(Form<T> value, Shape shape) : Form<IReadOnlyDic
     public override uint Needs(JsonElement stored, uint newest) =>
         stored.EnumerateObject().Aggregate(1u, (needs, item) => Math.Max(needs, Math.Max(Known?.Needs(item.Name, newest) ?? 1, value.Needs(item.Value, newest))));
 
-    /// <summary>Of a name that is there twice the last value holds.</summary>
+    /// <summary>If a name occurs twice, the last value wins.</summary>
     private static SortedDictionary<string, T> Sorted(IEnumerable<KeyValuePair<string, T>> items)
     {
         var all = new SortedDictionary<string, T>(StringComparer.Ordinal);
@@ -94,7 +94,7 @@ internal sealed class MapForm<T>(Form<T> value, Shape shape) : Form<IReadOnlyDic
     }
 }
 
-/// <summary>A record that need not be there. An empty one means more than none.</summary>
+/// <summary>The codec for an optional record. An empty record is distinct from an absent one.</summary>
 internal sealed class OptionalForm<T>(RecordForm<T> form) : Form<T?>
     where T : class
 {
@@ -123,7 +123,7 @@ internal sealed class OptionalForm<T>(RecordForm<T> form) : Form<T?>
     public override uint Needs(JsonElement stored, uint newest) => stored.ValueKind == JsonValueKind.Null ? 1 : form.Needs(stored, newest);
 }
 
-/// <summary>Records that a file has under their names.</summary>
+/// <summary>The codec for a list of records that a file writes as a map keyed by their names.</summary>
 internal sealed class NamedForm<T>(RecordForm<T> item, Shape shape, Func<string, YamlNode, T> read, Func<T, (string Name, YamlNode Value)> write) : ListForm<T>(item, "")
 {
     public override Shape Shape => shape;

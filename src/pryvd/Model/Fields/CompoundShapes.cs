@@ -2,7 +2,8 @@ using System.Text.Json.Nodes;
 
 namespace Pryvd.Model.Fields;
 
-/// <param name="Meaning">The meaning of the whole list, for messages.</param>
+/// <summary>A list whose items all have the same schema.</summary>
+/// <param name="Meaning">Describes the whole list in error messages.</param>
 internal sealed record ListShape(Shape Item, string Meaning) : Shape
 {
     public override string Expected => Meaning;
@@ -14,7 +15,7 @@ internal sealed record ListShape(Shape Item, string Meaning) : Shape
     public override JsonObject Schema() => new() { ["type"] = "array", ["items"] = Item.Schema() };
 }
 
-/// <summary>Names that the user chooses, each with a value.</summary>
+/// <summary>A map whose keys the user chooses and whose values all have the same schema.</summary>
 internal sealed record MapShape(Shape Value, string Meaning) : Shape
 {
     public override string Expected => Meaning;
@@ -29,12 +30,12 @@ internal sealed record MapShape(Shape Value, string Meaning) : Shape
 /// <summary>One key of an object.</summary>
 internal sealed record Key(string Name, Shape Shape, string Description, bool IsRequired = false);
 
-/// <summary>An object with known keys, each with its own shape.</summary>
-/// <param name="OneOf">Exactly one of these must be there; empty when none is required.</param>
-/// <param name="AtMostOneOf">At most one of these may be there.</param>
+/// <summary>An object with a fixed set of keys, each with its own schema.</summary>
+/// <param name="OneOf">Exactly one of these keys must be present. Empty if none is required.</param>
+/// <param name="AtMostOneOf">At most one of these keys may be present.</param>
 internal sealed record ObjectShape(IReadOnlyList<Key> Keys, IReadOnlyList<string> OneOf, IReadOnlyList<string> AtMostOneOf) : Shape
 {
-    /// <summary>What other programs call the same.</summary>
+    /// <summary>Maps the key names of other tools to ours, for suggestions.</summary>
     private static readonly Dictionary<string, string> Elsewhere = new(StringComparer.Ordinal)
     {
         ["name"] = "component", ["cmd"] = "command", ["exec"] = "command", ["env"] = "environment", ["health"] = "checks", ["healthcheck"] = "checks", ["instances"] = "count", ["scale"] = "count", ["volumes"] = "data", ["cron"] = "schedule",
@@ -47,10 +48,10 @@ internal sealed record ObjectShape(IReadOnlyList<Key> Keys, IReadOnlyList<string
 
     private IEnumerable<string> Names => Keys.Select(key => key.Name);
 
-    /// <summary>At least one of these must be there; empty when none is required.</summary>
+    /// <summary>At least one of these keys must be present. Empty if none is required.</summary>
     public IReadOnlyList<string> AnyOf { get; init; } = [];
 
-    public override string Expected => $"names with values ({string.Join(", ", Keys.Select(key => key.Name))})";
+    public override string Expected => $"a mapping with keys ({string.Join(", ", Keys.Select(key => key.Name))})";
 
     public override bool Fits(YamlNode node) => node is YamlMap;
 
@@ -94,7 +95,8 @@ internal sealed record ObjectShape(IReadOnlyList<Key> Keys, IReadOnlyList<string
         return schema;
     }
 
-    /// <param name="isListed">Whether an unknown key gets the list of those that are known; one list is enough.</param>
+    /// <summary>Validates one entry of the object.</summary>
+    /// <param name="isListed">Whether the error for an unknown key lists the known keys. Only the first such error does.</param>
     private IEnumerable<ShapeFault> Check(KeyValuePair<YamlText, YamlNode> entry, bool isListed)
     {
         var (key, value) = entry;
@@ -103,15 +105,39 @@ internal sealed record ObjectShape(IReadOnlyList<Key> Keys, IReadOnlyList<string
             return found.Shape.Judge($"'{found.Name}'", value);
         }
 
-        var hint = Near(key) is { } near ? $". Did you mean '{near}'?" : isListed ? $". Known are {string.Join(", ", Names)}" : "";
+        var hint = "";
+        if (Near(key) is { } near)
+        {
+            hint = $". Did you mean '{near}'?";
+        }
+        else if (isListed)
+        {
+            hint = $". Valid keys are {string.Join(", ", Names)}";
+        }
+
         return [new ShapeFault(key.At, $"there is no key '{Clip.To(key.Value, 64)}' here{hint}")];
     }
 
-    /// <summary>The key that an unknown one is taken for; null for a known one, and for one like no other.</summary>
-    private string? Near(YamlText key) => Names.Contains(key.Value) ? null
-        : Elsewhere.TryGetValue(key.Value, out var meant) && Names.Contains(meant) ? meant : Nearest.To(Clip.To(key.Value, 64), Names);
+    /// <summary>
+    /// Returns the key that an unknown key probably means. Returns null for a known key, or if no key is similar.
+    /// </summary>
+    private string? Near(YamlText key)
+    {
+        if (Names.Contains(key.Value))
+        {
+            return null;
+        }
 
-    /// <param name="meant">Keys that are there, misspelled.</param>
+        if (Elsewhere.TryGetValue(key.Value, out var synonym) && Names.Contains(synonym))
+        {
+            return synonym;
+        }
+
+        return Nearest.To(Clip.To(key.Value, 64), Names);
+    }
+
+    /// <summary>Reports required keys that are missing.</summary>
+    /// <param name="meant">Keys that are present but misspelled, and so are not reported again.</param>
     private IEnumerable<ShapeFault> Missing(YamlMap map, HashSet<string> meant) => Keys
         .Where(key => key.IsRequired && map.Find(key.Name) is null && !meant.Contains(key.Name))
         .Select(key => new ShapeFault(map.At, $"'{key.Name}' is missing: {key.Description}"));
@@ -146,7 +172,7 @@ internal sealed record ObjectShape(IReadOnlyList<Key> Keys, IReadOnlyList<string
     private static JsonNode Requires(params string[] names) => new JsonObject { ["required"] = new JsonArray([.. names.Select(name => (JsonNode)name)]) };
 }
 
-/// <summary>A short form and a long one. The kind of the value tells them apart.</summary>
+/// <summary>A value with a short and a long form, which are distinguished by the type of the YAML node.</summary>
 internal sealed record EitherShape(Shape Short, Shape Long) : Shape
 {
     public override string Expected => $"{Short.Expected}, or {Long.Expected}";

@@ -2,31 +2,31 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Fields;
 
-/// <summary>What an instance finds on its node: its artifact or image, and its files.</summary>
+/// <summary>The file and storage format of what an instance finds on its node: its artifact or image, and its files.</summary>
 internal static class Contents
 {
     /// <summary>Until 0.6: as many as nodes of 0.3 take.</summary>
     private const int FormerDataPaths = 16;
 
     private static readonly Key Sha256 = new(
-        "sha256", new TextShape("64 hexadecimal digits"), "Its content, as 'pryvd component export' writes it. While a component of the cluster has the same, it is taken from there.");
+        "sha256", new TextShape("64 hexadecimal digits"), "Hash of the content, as written by 'pryvd component export'. If a component in the cluster has the same content, that copy is used.");
 
-    private static readonly Shape Path = new TextShape("a path beside the file");
+    private static readonly Shape Path = new TextShape("a path relative to the component file");
 
     private static readonly Shape ImageName = new TextShape("an image, such as redis:7 or ./core.tar");
 
-    private static readonly Shape Text = new EitherShape(new TextShape("a text"), new ObjectShape(new Key("file", Path, "Path of the file, beside the component file.", IsRequired: true)));
+    private static readonly Shape Text = new EitherShape(new TextShape("a text"), new ObjectShape(new Key("file", Path, "Path of the file, relative to the component file.", IsRequired: true)));
 
     private static readonly Shape OnChange = new EitherShape(
         new WordShape(["nothing", "restart"]),
         new ObjectShape(
-            [new Key("signal", Forms.Word.Shape, "Signal that the instance gets, such as SIGHUP."), new Key("command", Forms.Arguments.Shape, "Program and arguments; it runs as checks do.")],
+            [new Key("signal", Forms.Word.Shape, "Signal to send to the instance, such as SIGHUP."), new Key("command", Forms.Arguments.Shape, "Program and arguments, run in the same way as a command check.")],
             OneOf: ["signal", "command"],
             AtMostOneOf: []));
 
     public static readonly Shape ArtifactShape = new EitherShape(Path, new ObjectShape(
-        new Key("file", Path, "Path of the artifact, beside the component file.", IsRequired: true),
-        new Key("format", new WordShape(["file", "tar.gz", "zip"]), "How it is packed; by default as its name ends: .tar.gz and .tgz, .zip, anything else is a plain file."),
+        new Key("file", Path, "Path of the artifact, relative to the component file.", IsRequired: true),
+        new Key("format", new WordShape(["file", "tar.gz", "zip"]), "Archive format. By default it follows from the extension: .tar.gz and .tgz, .zip, otherwise a plain file."),
         Sha256));
 
     public static readonly Shape ImageShape = new EitherShape(ImageName, new ObjectShape(new Key("name", ImageName, "The image.", IsRequired: true), Sha256));
@@ -47,37 +47,40 @@ internal static class Contents
         .AddStored("group", Forms.TextOrNone(), i => i.Group, (i, group) => i with { Group = group }, since: 3);
 
     public static readonly RecordForm<FileSpec> File = new RecordForm<FileSpec>(new FileSpec("", "", FileSpec.DefaultMode, null, FileChange.Nothing, "", [])) { OneOf = ["template", "text"] }
-        .Add("path", Forms.Text("a path in the instance's folder of files"), f => f.Path, (f, path) => f with { Path = path }, "where it is in the instance's folder of files, `PRYVD_FILES`", Field<FileSpec>.Required, always: 2)
+        .Add("path", Forms.Text("a path in the instance's folder of files"), f => f.Path, (f, path) => f with { Path = path }, "path within the instance's files folder, `PRYVD_FILES`", Field<FileSpec>.Required, always: 2)
         .AddKey(
             "template",
             Text,
             (file, map) => file with { Template = map.Text("template") },
             (file, _) => file.IsText ? null : Nodes.Of(file.Template),
-            "what it is made from, in Liquid: the text itself, or a file")
+            "a Liquid template: inline text, or a file")
         .AddKey(
             "text",
             Text,
             (file, map) => map.Find("text") is YamlText text ? file with { Template = text.Value, IsText = true } : file,
             (file, _) => file.IsText ? Nodes.Of(file.Template) : null,
-            "what stands in it, as it is: the text itself, or a file")
+            "literal content: inline text, or a file")
         .AddStored("template", Forms.Word, f => f.Template, (f, template) => f with { Template = template }, always: 2)
-        .Add("mode", Forms.Mode, f => f.Mode, (f, mode) => f with { Mode = mode }, "its permissions", always: 2)
-        .Add("owner", Forms.TextOrNone(), f => f.Owner, (f, owner) => f with { Owner = owner }, "user that it belongs to", "the one that the instance runs as", since: 2)
-        .AddKey("on_change", OnChange, WithChange, (file, _) => Change(file), "what happens when it has changed while the instance runs", "nothing")
+        .Add("mode", Forms.Mode, f => f.Mode, (f, mode) => f with { Mode = mode }, "file permissions", always: 2)
+        .Add("owner", Forms.TextOrNone(), f => f.Owner, (f, owner) => f with { Owner = owner }, "user that owns the file", "the user that the instance runs as", since: 2)
+        .AddKey("on_change", OnChange, WithChange, (file, _) => Change(file), "what happens when the file changes while the instance is running", "nothing")
         .AddStored("on_change", Forms.Choice<FileChange>("", "nothing signal command restart"), f => f.OnChange, (f, change) => f with { OnChange = change }, always: 2)
         .AddStored("signal", Forms.Word, f => f.Signal, (f, signal) => f with { Signal = signal }, since: 2)
         .AddStored("command", Forms.Arguments, f => f.Command, (f, command) => f with { Command = command }, since: 2)
         .AddStored("text", Forms.Flag, f => f.IsText, (f, isText) => f with { IsText = isText }, since: 3)
-        .Add("mount", Forms.Text("a path in the container"), f => f.Mount, (f, mount) => f with { Mount = mount }, "of a container: where it is found, too, such as /etc/nginx/nginx.conf", since: 3)
-        .Add("written", Forms.Flag, f => f.IsWritten, (f, isWritten) => f with { IsWritten = isWritten }, "of a [part](#parts) that is a container: its program writes the file. It is made once, as the entry of `data` that is called like `path`, and then moves with the data", since: 4);
+        .Add("mount", Forms.Text("a path in the container"), f => f.Mount, (f, mount) => f with { Mount = mount }, "containers only: path at which the file is also mounted, such as /etc/nginx/nginx.conf", since: 3)
+        .Add("written", Forms.Flag, f => f.IsWritten, (f, isWritten) => f with { IsWritten = isWritten }, "container [parts](#parts) only: the container writes to the file. It is created once, as the entry of `data` with the same name as `path`, and then moves with the data", since: 4);
 
-    /// <summary>The content is in the cluster, so the file itself need not be there.</summary>
+    /// <summary>Includes the hash: the cluster already has the content, so the file itself need not exist.</summary>
     public static YamlMap Write(ArtifactRef artifact) => Nodes.Map(
         ("file", Nodes.Of(artifact.Name)),
         ("format", artifact.Format == FormatOfName(artifact.Name) ? null : Nodes.Of(WordOf(artifact.Format))),
         ("sha256", Nodes.Of(artifact.Sha256)));
 
-    /// <summary>Folders in the home: names with paths in a container, the paths alone, or the name of a program's folder.</summary>
+    /// <summary>
+    /// Reads the data key, which holds folder names with container paths, only the paths, or the name of a plain process's
+    /// folder.
+    /// </summary>
     public static ComponentSpec WithData(ComponentSpec spec, YamlMap file) => file.Find("data") switch
     {
         null => spec,
@@ -122,11 +125,16 @@ internal static class Contents
         _ => ArtifactFormat.File,
     };
 
-    /// <summary>As files say it.</summary>
+    /// <summary>Returns the name of the format as written in component files.</summary>
     public static string WordOf(ArtifactFormat format) => format == ArtifactFormat.TarGz ? "tar.gz" : format.Word();
 
-    public static ArtifactFormat FormatOfName(string path) =>
-        path.EndsWith(".tar.gz", StringComparison.Ordinal) || path.EndsWith(".tgz", StringComparison.Ordinal) ? ArtifactFormat.TarGz
-        : path.EndsWith(".zip", StringComparison.Ordinal) ? ArtifactFormat.Zip
-        : ArtifactFormat.File;
+    public static ArtifactFormat FormatOfName(string path)
+    {
+        if (path.EndsWith(".tar.gz", StringComparison.Ordinal) || path.EndsWith(".tgz", StringComparison.Ordinal))
+        {
+            return ArtifactFormat.TarGz;
+        }
+
+        return path.EndsWith(".zip", StringComparison.Ordinal) ? ArtifactFormat.Zip : ArtifactFormat.File;
+    }
 }

@@ -4,44 +4,44 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Model.Fields;
 
-/// <summary>Which parts of a component file have a key.</summary>
+/// <summary>The sections of a component file in which a key is allowed.</summary>
 internal enum KeyOf
 {
-    /// <summary>Those that say how a program runs: a component without parts, and each part.</summary>
+    /// <summary>The sections that describe a process: a component without parts, and each part.</summary>
     Program,
     Component,
     Part,
 }
 
-/// <summary>A key of a file, or what is stored under a name, or both.</summary>
+/// <summary>One field of a record: a key in component files, a stored value, or both.</summary>
 internal sealed class Field<T>
 {
-    /// <summary>In place of a standard.</summary>
+    /// <summary>Used instead of a default to mark a required key.</summary>
     public const string Required = "required";
 
-    /// <summary>Null for what files say under other keys.</summary>
+    /// <summary>Null if files express this field through other keys.</summary>
     public Key? Key { get; init; }
 
-    /// <summary>For people, in Markdown.</summary>
+    /// <summary>Help text in Markdown.</summary>
     public string Meaning { get; init; } = "";
 
-    /// <summary>What holds where a file does not have the key; empty for nothing.</summary>
+    /// <summary>Describes the default that applies if the key is absent, or empty if there is none.</summary>
     public string Standard { get; init; } = "";
 
     public KeyOf Of { get; init; }
 
-    /// <summary>Empty for what is stored under other names.</summary>
+    /// <summary>The name in the stored JSON, or empty if the field is stored under other names.</summary>
     public string Stored { get; init; } = "";
 
-    /// <summary>The release since which nodes know it; 0 for the next one.</summary>
+    /// <summary>The release that introduced the field, or 0 for the upcoming release.</summary>
     public uint Since { get; init; }
 
-    /// <summary>Whether a change of it is made around what runs.</summary>
+    /// <summary>True if the field can change without restarting the instance.</summary>
     public bool IsAround { get; init; }
 
     public Func<T, YamlMap, T> Read { get; init; } = (record, _) => record;
 
-    /// <summary>Null where the second record says the same.</summary>
+    /// <summary>Returns the value for a file, or null if it equals that of the second record, which holds the defaults.</summary>
     public Func<T, T, YamlNode?> Write { get; init; } = (_, _) => null;
 
     public Func<T, RowReader, T> Load { get; init; } = (record, _) => record;
@@ -50,12 +50,12 @@ internal sealed class Field<T>
 
     public Func<T, T, bool> IsSame { get; init; } = (_, _) => true;
 
-    /// <summary>The record without it.</summary>
+    /// <summary>Returns the record with this field reset.</summary>
     public Func<T, T> Reset { get; init; } = record => record;
 
     public Func<JsonElement, uint, uint> Needs { get; init; } = (_, _) => 1;
 
-    /// <summary>For the JSON Schema and for messages: one sentence without Markdown.</summary>
+    /// <summary>Converts help text to one sentence without Markdown, for the JSON Schema and for error messages.</summary>
     public static string Description(string meaning, string standard)
     {
         var plain = Regex.Replace(meaning, @",? ?\[see [^\]]*\]\([^)]*\)|\[([^\]]*)\]\([^)]*\)", "$1").Replace("`", "", StringComparison.Ordinal);

@@ -3,13 +3,14 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Model.Fields;
 
-/// <summary>How one kind of value is written in component files, and how it is stored.</summary>
+/// <summary>Reads and writes one kind of value, both in component files and in stored JSON.</summary>
 internal abstract class Form<T>
 {
-    /// <summary>What files may say.</summary>
+    /// <summary>The values that component files may contain.</summary>
     public abstract Shape Shape { get; }
 
-    /// <param name="node">Of the right shape.</param>
+    /// <summary>Reads a value from a file.</summary>
+    /// <param name="node">A node that has already passed schema validation.</param>
     public abstract T Read(YamlNode node);
 
     public abstract YamlNode Write(T value);
@@ -18,25 +19,28 @@ internal abstract class Form<T>
 
     public abstract void Store(CanonicalJson row, string name, T value);
 
-    /// <param name="standard">What holds where the file says nothing of it, or of a part of it.</param>
+    /// <summary>Reads a value from a file.</summary>
+    /// <param name="standard">The default for whatever the file omits.</param>
     public virtual T Read(YamlNode node, T standard) => Read(node);
 
-    /// <summary>Null where the standard says the same.</summary>
+    /// <summary>Returns null if the value equals the default.</summary>
     public virtual YamlNode? Write(T value, T standard) => IsSame(value, standard) ? null : Write(value);
 
     public virtual bool IsSame(T one, T other) => EqualityComparer<T>.Default.Equals(one, other);
 
-    /// <summary>The version of the command set that nodes need for what is stored here; the newest for what no release has had.</summary>
+    /// <summary>
+    /// Returns the version of the command set that nodes need for the stored value. An unreleased value needs the newest.
+    /// </summary>
     public virtual uint Needs(JsonElement stored, uint newest) => 1;
 }
 
-/// <summary>One word, number or text.</summary>
+/// <summary>The codec for a single keyword, number or string.</summary>
 internal sealed class WordForm<T>(Shape shape, Func<string, T> read, Func<T, string> write, Func<RowReader, string, T> load, Action<CanonicalJson, string, T> store) : Form<T>
 {
-    /// <summary>Whether files have it without quotes, whatever it looks like.</summary>
+    /// <summary>If true, the value is always written without quotes.</summary>
     public bool IsPlain { get; init; }
 
-    /// <summary>The words that releases know, where there are some to choose from.</summary>
+    /// <summary>For a choice among keywords, the values that each release knows.</summary>
     public KnownWords? Known { get; init; }
 
     public override Shape Shape => shape;

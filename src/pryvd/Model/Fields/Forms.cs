@@ -4,7 +4,7 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Model.Fields;
 
-/// <summary>The kinds of words and numbers in specs.</summary>
+/// <summary>The codecs for the basic value types of a spec.</summary>
 internal static class Forms
 {
     private const int BytesPerMb = 1 << 20;
@@ -13,7 +13,7 @@ internal static class Forms
 
     public static readonly Form<bool> Flag = new WordForm<bool>(new FlagShape(), text => text == "true", flag => flag ? "true" : "false", (row, name) => row.Flag(name), (row, name, flag) => row.Flag(name, flag)) { IsPlain = true };
 
-    /// <summary>Stored as whether anything comes back.</summary>
+    /// <summary>Stored only as a flag that says whether anything is rolled back.</summary>
     public static readonly Form<ComesBack> ComesBack = new WordForm<ComesBack>(
         new EitherShape(new FlagShape(), new WordShape(["data"])),
         text => text switch { "data" => Components.ComesBack.Data, "true" => Components.ComesBack.Version, _ => Components.ComesBack.Nothing },
@@ -21,10 +21,10 @@ internal static class Forms
         (row, name) => row.Flag(name) ? Components.ComesBack.Version : Components.ComesBack.Nothing,
         (row, name, back) => row.Flag(name, back != Components.ComesBack.Nothing)) { IsPlain = true };
 
-    /// <summary>In milliseconds.</summary>
+    /// <summary>A duration in milliseconds.</summary>
     public static readonly Form<int> Time = Amount(new TimeShape(), text => Quantities.TryMilliseconds(text, out var ms) ? ms : 0, Quantities.Time);
 
-    /// <summary>In milliseconds; null for what is not said, 0 for <c>none</c>.</summary>
+    /// <summary>A duration in milliseconds: null if unspecified, 0 for <c>none</c>.</summary>
     public static readonly Form<int?> TimeOrNone = new WordForm<int?>(
         new EitherShape(new TimeShape(), new WordShape(["none"])),
         text => Quantities.TryMilliseconds(text, out var ms) ? ms : 0,
@@ -32,11 +32,11 @@ internal static class Forms
         (row, name) => row.IsNull(name) ? null : row.Int(name),
         (row, name, ms) => _ = ms is { } some ? row.Number(name, some) : row.Null(name));
 
-    /// <summary>In thousandths of a core.</summary>
+    /// <summary>CPU in millicores.</summary>
     public static readonly Form<int> Cpu = Amount(
         new CpuShape(), text => Quantities.TryCpuMillis(text, out var cpu) ? cpu : 0, millis => millis % 1_000 == 0 ? Plain(millis / 1_000) : $"{Plain(millis)}m");
 
-    /// <summary>In mebibytes, rounded up.</summary>
+    /// <summary>Memory in mebibytes, rounded up.</summary>
     public static readonly Form<int> Memory = Amount(
         new SizeShape(), text => (int)Math.Min((Bytes(text) + BytesPerMb - 1) / BytesPerMb, int.MaxValue), mebibytes => Quantities.Size((long)mebibytes * BytesPerMb));
 
@@ -49,11 +49,11 @@ internal static class Forms
         (row, name) => FileSpec.ReadMode(row.Text(name)) ?? throw new RowDamageException("mode of a file"),
         (row, name, mode) => row.Text(name, FileSpec.TextOf(mode)));
 
-    /// <summary>A program and its arguments.</summary>
+    /// <summary>An executable and its arguments.</summary>
     public static readonly Form<IReadOnlyList<string>> Arguments = new TextsForm(
         new EitherShape(new CommandShape(), new ListShape(Word.Shape, "a list of program and arguments, such as [./core, --port, \"${PRYVD_PORT_HTTP}\"]"))) { IsCommand = true };
 
-    /// <summary>One text, or several.</summary>
+    /// <summary>A single string or a list of strings.</summary>
     public static readonly Form<IReadOnlyList<string>> Texts = new TextsForm(new EitherShape(new TextShape("a text"), new ListShape(new TextShape("a text"), "a list of texts"))) { IsShort = true };
 
     public static Form<string> Text(string meaning) =>
@@ -63,7 +63,7 @@ internal static class Forms
 
     public static Form<int> Number(int least, int most) => Amount(new NumberShape(least, most), Whole, Plain);
 
-    /// <summary>Null is stored as such.</summary>
+    /// <summary>An optional value. An absent value is stored as JSON null.</summary>
     public static Form<int?> NumberOrNone(int least, int most) => new WordForm<int?>(
         new NumberShape(least, most),
         text => Whole(text),

@@ -2,14 +2,14 @@ using System.Globalization;
 
 namespace Pryvd.Model.Fields;
 
-/// <summary>Takes values out of nodes whose shape was checked, and makes nodes of values.</summary>
+/// <summary>Reads values from validated YAML nodes, and creates YAML nodes from values.</summary>
 internal static class Nodes
 {
     public static readonly YamlMap Nothing = new(default, []);
 
     public static string Text(this YamlMap map, string key, string otherwise = "") => map.Find(key) is YamlText text ? text.Value : otherwise;
 
-    /// <summary>Program and arguments: one text, or a list.</summary>
+    /// <summary>Reads an executable and its arguments, given as one string or as a list.</summary>
     public static IReadOnlyList<string> Command(YamlNode node) => node is YamlText text ? ShellWords.Split(text.Value)?.Words ?? [] : Texts(node);
 
     public static IReadOnlyList<string> Texts(YamlNode? node) => node switch
@@ -27,7 +27,7 @@ internal static class Nodes
 
     public static YamlList Of(IEnumerable<string> texts) => new(default, [.. texts.Select(Of)]);
 
-    /// <summary>What has no value is left out.</summary>
+    /// <summary>Creates a map, omitting entries whose value is null.</summary>
     public static YamlMap Map(params IEnumerable<(string Key, YamlNode? Value)> entries) =>
         new(default, [.. entries.Where(entry => entry.Value is not null).Select(entry => KeyValuePair.Create(Of(entry.Key), entry.Value!))]);
 

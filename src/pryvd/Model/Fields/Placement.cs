@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Fields;
 
-/// <summary>Where instances run and how they are reached: demands on nodes, ports and host names.</summary>
+/// <summary>The file and storage format of placement constraints, ports and routes.</summary>
 internal static class Placement
 {
     private static readonly Shape PortName = new TextShape("the name of a port");
@@ -10,23 +10,23 @@ internal static class Placement
     private static readonly Shape NodePort = new EitherShape(new WordShape(["auto"]), new NumberShape(1, SpecLimits.MaxPort));
 
     private static readonly Shape Port = new EitherShape(NodePort, new ObjectShape(
-        new Key("part", Forms.Word.Shape, "The part that listens there.", IsRequired: true),
-        new Key("port", new NumberShape(1, SpecLimits.MaxPort), "Where it listens in its container."),
-        new Key("node", NodePort, "The node's own port that leads there: a number, or auto for one that the cluster gives (default auto)."),
+        new Key("part", Forms.Word.Shape, "The part that listens on the port.", IsRequired: true),
+        new Key("port", new NumberShape(1, SpecLimits.MaxPort), "The port number inside the container."),
+        new Key("node", NodePort, "The port on the node: a number, or auto to let the cluster assign one (default auto)."),
         new Key("protocol", new WordShape([.. ComponentWords.All<PortProtocol>()]), "tcp, udp or both (default tcp)."),
-        new Key("local", new FlagShape(), "Whether it is reached from its own node alone (default false)."),
-        new Key("address", Forms.Words("a list of IP addresses").Shape, "The IP address of the node at which it is open, or a list of such (default all).")));
+        new Key("local", new FlagShape(), "Whether the port is reachable only from its own node (default false)."),
+        new Key("address", Forms.Words("a list of IP addresses").Shape, "The IP address of the node on which the port is published, or a list of addresses (default all).")));
 
     private static readonly Shape Route = new EitherShape(
         PortName,
         new ObjectShape(
-            new Key("port", PortName, "Name of the port; not needed when there is one port alone."),
-            new Key("role", new WordShape([InstanceRole.Primary.Word(), InstanceRole.Follower.Word()]), "Of a component with replicas: whether it leads to primaries (default), or to followers, for reading.")));
+            new Key("port", PortName, "Name of the port; not needed if there is only one port."),
+            new Key("role", new WordShape([InstanceRole.Primary.Word(), InstanceRole.Follower.Word()]), "With replicas: whether the route leads to primaries (default) or to followers, for reading.")));
 
     public static readonly RecordForm<TagConstraint> Constraint = new RecordForm<TagConstraint>(new TagConstraint("", [], Not: false)) { AtMostOneOf = ["is", "not", "absent"] }
-        .Add("tag", Forms.Word, c => c.Key, (c, key) => c with { Key = key }, "key of the tag; datacenter, group and node count as tags. Alone: the node must have it, whatever its value", Field<TagConstraint>.Required, "key", always: 1)
-        .AddKey("is", Forms.Words("a list of words").Shape, (c, map) => map.Find("is") is { } values ? c with { Values = Nodes.Texts(values) } : c, (c, _) => c.Not ? null : Values(c), "the value that the tag must have, or a list of which it must have one")
-        .AddKey("not", Forms.Words("a list of words").Shape, (c, map) => map.Find("not") is { } values ? c with { Values = Nodes.Texts(values), Not = true } : c, (c, _) => c.Not ? Values(c) : null, "the value that the tag must not have, or a list of such")
+        .Add("tag", Forms.Word, c => c.Key, (c, key) => c with { Key = key }, "key of the tag; datacenter, group and node count as tags. On its own: the node must have the tag, with any value", Field<TagConstraint>.Required, "key", always: 1)
+        .AddKey("is", Forms.Words("a list of words").Shape, (c, map) => map.Find("is") is { } values ? c with { Values = Nodes.Texts(values) } : c, (c, _) => c.Not ? null : Values(c), "the value that the tag must have, or a list of allowed values")
+        .AddKey("not", Forms.Words("a list of words").Shape, (c, map) => map.Find("not") is { } values ? c with { Values = Nodes.Texts(values), Not = true } : c, (c, _) => c.Not ? Values(c) : null, "the value that the tag must not have, or a list of excluded values")
         .AddKey("absent", new FlagShape(), (c, map) => map.Text("absent") == "true" ? c with { Not = true } : c, (c, _) => c is { Not: true, Values.Count: 0 } ? Nodes.Of(true) : null, "`true`: the node must not have the tag at all")
         .AddStored("values", Forms.Arguments, c => c.Values, (c, values) => c with { Values = values }, always: 1)
         .AddStored("not", Forms.Flag, c => c.Not, (c, isTurned) => c with { Not = isTurned }, always: 1);
@@ -50,7 +50,7 @@ internal static class Placement
             .AddStored("port", Forms.Word, r => r.Port, (r, port) => r with { Port = port }, always: 1)
             .AddStored("to_followers", Forms.Flag, r => r.ToFollowers, (r, toFollowers) => r with { ToFollowers = toFollowers }, since: 2)
             .AddStored("path", Forms.Word, r => r.Path, (r, path) => r with { Path = path }, since: 3)
-            // A pattern says so: nodes that take it for a host name must not see it.
+            // Patterns are flagged, so that they never reach older nodes that would take them for host names.
             .AddStored("pattern", Forms.Flag, r => HostPattern.Is(r.Host), (r, _) => r, since: 3),
         new MapShape(Route, "host names with names of ports"),
         ReadRoute,
@@ -83,10 +83,21 @@ internal static class Placement
             ("node", port.Fixed is null ? null : number),
             ("protocol", port.Protocol == PortProtocol.Tcp ? null : Nodes.Of(port.Protocol.Word())),
             ("local", port.IsLocal ? Nodes.Of(true) : null),
-            ("address", port.Address.Length == 0 ? null : port.Address.Contains(',', StringComparison.Ordinal) ? (YamlNode)Nodes.Of(port.Address.Split(',')) : Nodes.Of(port.Address)));
-    }
+                    ("address", WriteAddress(port.Address)));
+            }
 
-    /// <param name="name">A host name, perhaps with a path.</param>
+            private static YamlNode? WriteAddress(string address)
+            {
+                if (address.Length == 0)
+                {
+                    return null;
+                }
+
+                return address.Contains(',', StringComparison.Ordinal) ? (YamlNode)Nodes.Of(address.Split(',')) : Nodes.Of(address);
+            }
+
+    /// <summary>Reads one route.</summary>
+    /// <param name="name">A host name, optionally followed by a path.</param>
     private static RouteSpec ReadRoute(string name, YamlNode node)
     {
         var slash = name.IndexOf('/', StringComparison.Ordinal);

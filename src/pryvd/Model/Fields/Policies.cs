@@ -2,7 +2,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Fields;
 
-/// <summary>What a component file says in groups of names: how it is started, stopped, limited and updated.</summary>
+/// <summary>
+/// The file and storage format of the nested sections of a component file, which say how it is started, stopped, limited and
+/// updated.
+/// </summary>
 internal static class Policies
 {
     public static readonly RecordForm<Resources> Resources = new RecordForm<Resources>(Model.Components.Resources.None) { IsWhole = true }
@@ -10,17 +13,17 @@ internal static class Policies
         .Add("memory", Forms.Memory, r => r.MemoryMb, (r, memory) => r with { MemoryMb = memory }, "memory that one instance needs", "0: not counted", "memory_mb", always: 1);
 
     public static readonly RecordForm<ResourceLimits> Limits = new RecordForm<ResourceLimits>(ResourceLimits.None)
-        .Add("cpu", Forms.Cpu, l => l.CpuMillis, (l, cpu) => l with { CpuMillis = cpu }, "most cores that it may take", "0: no limit", "cpu_millis", always: 1)
-        .Add("memory", Forms.Memory, l => l.MemoryMb, (l, memory) => l with { MemoryMb = memory }, "most memory that it may take; it is killed when it takes more", "0: no limit", "memory_mb", always: 1)
-        .Add("tasks", Forms.Number(0, SpecLimits.MaxTasks), l => l.Tasks, (l, tasks) => l with { Tasks = tasks }, "most processes and threads that it may have", "0: the driver's own limit", always: 1);
+        .Add("cpu", Forms.Cpu, l => l.CpuMillis, (l, cpu) => l with { CpuMillis = cpu }, "maximum number of cores", "0: no limit", "cpu_millis", always: 1)
+        .Add("memory", Forms.Memory, l => l.MemoryMb, (l, memory) => l with { MemoryMb = memory }, "maximum memory; the instance is killed if it uses more", "0: no limit", "memory_mb", always: 1)
+        .Add("tasks", Forms.Number(0, SpecLimits.MaxTasks), l => l.Tasks, (l, tasks) => l with { Tasks = tasks }, "maximum number of processes and threads", "0: the driver's own limit", always: 1);
 
     public static readonly RecordForm<RestartPolicy> Restart = new RecordForm<RestartPolicy>(RestartPolicy.Default)
-        .Add("first_delay", Forms.Time, r => r.FirstDelayMs, (r, ms) => r with { FirstDelayMs = ms, LastDelayMs = Math.Max(ms, r.LastDelayMs) }, "before the first restart after a crash; it doubles with each", stored: "first_delay_ms", always: 1)
-        .Add("last_delay", Forms.Time, r => r.LastDelayMs, (r, ms) => r with { LastDelayMs = ms }, "the longest delay", stored: "last_delay_ms", always: 1)
+        .Add("first_delay", Forms.Time, r => r.FirstDelayMs, (r, ms) => r with { FirstDelayMs = ms, LastDelayMs = Math.Max(ms, r.LastDelayMs) }, "delay before the first restart after a crash; it doubles with each crash", stored: "first_delay_ms", always: 1)
+        .Add("last_delay", Forms.Time, r => r.LastDelayMs, (r, ms) => r with { LastDelayMs = ms }, "maximum delay", stored: "last_delay_ms", always: 1)
         .Add("loop_crashes", Forms.Number(1, 1_000), r => r.LoopCrashes, (r, crashes) => r with { LoopCrashes = crashes }, "crashes within the window that make a crash loop", always: 1)
-        .Add("loop_window", Forms.Time, r => r.LoopWindowMs, (r, ms) => r with { LoopWindowMs = ms }, "the window", stored: "loop_window_ms", always: 1)
+        .Add("loop_window", Forms.Time, r => r.LoopWindowMs, (r, ms) => r with { LoopWindowMs = ms }, "the window in which crashes are counted", stored: "loop_window_ms", always: 1)
         .Add("unhealthy", Forms.Flag, r => r.Unhealthy, (r, unhealthy) => r with { Unhealthy = unhealthy }, "whether an instance that fails its checks is restarted, as after a crash", always: 1)
-        .Add("retries", Forms.NumberOrNone(0, 1_000), r => r.Retries, (r, retries) => r with { Retries = retries }, "of what runs once: how often it is started again when it fails", "until it succeeds; at set times 0", since: 3);
+        .Add("retries", Forms.NumberOrNone(0, 1_000), r => r.Retries, (r, retries) => r with { Retries = retries }, "run-once components only: how often a failed run is retried", "until it succeeds; 0 with a schedule", since: 3);
 
     public static readonly RecordForm<StopPolicy> Stop = new RecordForm<StopPolicy>(StopPolicy.Default)
         .Add(
@@ -28,34 +31,34 @@ internal static class Policies
             new WidenedForm<string>(Forms.Text("a signal"), signal => SpecRules.IsCommonSignal(signal.GetString() ?? "")),
             s => s.Signal,
             (s, signal) => s with { Signal = signal },
-            "signal that asks it to stop",
+            "signal that asks the instance to stop",
             "SIGTERM, or the one that the image names",
             always: 1)
-        .Add("grace", Forms.Time.UpTo(SpecLimits.HourMs), s => s.GraceMs, (s, ms) => s with { GraceMs = ms }, "it is killed after this", stored: "grace_ms", always: 1);
+        .Add("grace", Forms.Time.UpTo(SpecLimits.HourMs), s => s.GraceMs, (s, ms) => s with { GraceMs = ms }, "the instance is killed after this time", stored: "grace_ms", always: 1);
 
     public static readonly RecordForm<LogPolicy> Logs = new RecordForm<LogPolicy>(LogPolicy.Default)
-        .Add("file_size", Forms.Size, l => l.FileBytes, (l, bytes) => l with { FileBytes = bytes }, "how large one file of output grows", stored: "file_bytes", always: 1)
+        .Add("file_size", Forms.Size, l => l.FileBytes, (l, bytes) => l with { FileBytes = bytes }, "maximum size of one log file", stored: "file_bytes", always: 1)
         .Add("files", Forms.Number(1, 100), l => l.Files, (l, files) => l with { Files = files }, "how many files are kept", always: 1);
 
     public static readonly RecordForm<ScheduleSpec> Schedule = new RecordForm<ScheduleSpec>(new ScheduleSpec("", ScheduleSpec.Utc)) { IsShort = true }
-        .Add("at", Forms.Text("five fields of cron, such as 0 3 * * *"), s => s.At, (s, at) => s with { At = at }, "minute, hour, day, month and weekday, as cron has them", Field<ScheduleSpec>.Required, always: 3)
-        .Add("zone", Forms.Text("a time zone, such as Europe/Zurich"), s => s.Zone, (s, zone) => s with { Zone = zone }, "the time zone in which that is meant", always: 3);
+        .Add("at", Forms.Text("five fields of cron, such as 0 3 * * *"), s => s.At, (s, at) => s with { At = at }, "minute, hour, day, month and weekday, in cron syntax", Field<ScheduleSpec>.Required, always: 3)
+        .Add("zone", Forms.Text("a time zone, such as Europe/Zurich"), s => s.Zone, (s, zone) => s with { Zone = zone }, "the time zone of the schedule", always: 3);
 
     public static readonly RecordForm<PrepareStep> Prepare = new RecordForm<PrepareStep>(new PrepareStep([], 5 * 60 * SpecLimits.SecondMs)) { IsShort = true }
         .Add("command", Forms.Arguments, p => p.Command, (p, command) => p with { Command = command }, "program and arguments", Field<PrepareStep>.Required, always: 1)
-        .Add("timeout", Forms.Time, p => p.TimeoutMs, (p, ms) => p with { TimeoutMs = ms }, "it is killed after this", stored: "timeout_ms", always: 1);
+        .Add("timeout", Forms.Time, p => p.TimeoutMs, (p, ms) => p with { TimeoutMs = ms }, "the command is killed after this time", stored: "timeout_ms", always: 1);
 
     public static readonly RecordForm<HookSpec> Hook = new RecordForm<HookSpec>(new HookSpec([], HookSpec.DefaultTimeoutMs)) { IsShort = true }
         .Add("command", Forms.Arguments, h => h.Command, (h, command) => h with { Command = command }, "program and arguments", Field<HookSpec>.Required, always: 2)
-        .Add("timeout", Forms.Time, h => h.TimeoutMs, (h, ms) => h with { TimeoutMs = ms }, "it is killed after this, and has failed", stored: "timeout_ms", always: 2)
+        .Add("timeout", Forms.Time, h => h.TimeoutMs, (h, ms) => h with { TimeoutMs = ms }, "the hook is killed after this time and counts as failed", stored: "timeout_ms", always: 2)
         .AddStored("part", Forms.Word, h => h.Part, (h, part) => h with { Part = part }, since: 3);
 
     public static readonly RecordForm<UpdatePolicy> Update = new RecordForm<UpdatePolicy>(UpdatePolicy.Default)
         .Add("parallel", Forms.Number(1, ComponentSpec.MaxCount), u => u.Parallel, (u, parallel) => u with { Parallel = parallel }, "how many instances are updated at a time", always: 2)
-        .Add("canary", Forms.Number(0, ComponentSpec.MaxCount), u => u.Canary, (u, canary) => u with { Canary = canary }, "how many get a new version first; the others wait until it is verified, or promoted by a person", "0; 1 with verify", always: 2)
+        .Add("canary", Forms.Number(0, ComponentSpec.MaxCount), u => u.Canary, (u, canary) => u with { Canary = canary }, "how many instances get a new version first; the others wait until it is verified, or promoted by an operator", "0; 1 with verify", always: 2)
         .Add("healthy_for", Forms.Time, u => u.HealthyForMs, (u, ms) => u with { HealthyForMs = ms }, "how long an instance must stay healthy before the next is updated", stored: "healthy_for_ms", always: 2)
-        .Add("deadline", Forms.Time, u => u.DeadlineMs, (u, ms) => u with { DeadlineMs = ms }, "an instance that is not healthy so long after it got the new version has failed", stored: "deadline_ms", always: 2)
-        .Add("rollback", Forms.ComesBack, u => u.ComesBack, (u, back) => u with { Rollback = back != ComesBack.Nothing, BringsDataBack = back == ComesBack.Data }, "whether the version before comes back by itself when the new one fails; `data`: with the data from before the update, which takes a [standby](data.md#standbys)", always: 2)
+        .Add("deadline", Forms.Time, u => u.DeadlineMs, (u, ms) => u with { DeadlineMs = ms }, "an instance that is not healthy this long after it got the new version has failed", stored: "deadline_ms", always: 2)
+        .Add("rollback", Forms.ComesBack, u => u.ComesBack, (u, back) => u with { Rollback = back != ComesBack.Nothing, BringsDataBack = back == ComesBack.Data }, "whether a failed update is rolled back automatically; `data` also restores the data from before the update, which needs a [standby](data.md#standbys)", always: 2)
         .Add("verify", new OptionalForm<CheckSpec>(Checks.Verify), u => u.Verify, (u, verify) => u with { Verify = verify }, "runs once on a canary that is healthy; the others get the new version when it passes", since: 2)
         .AddStored("rollback_data", Forms.Flag, u => u.BringsDataBack, (u, data) => u with { BringsDataBack = data }, since: 4);
 }

@@ -3,22 +3,25 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Model.Fields;
 
-/// <summary>A record: names with values in a file, an object where it is stored. Its fields are stored in the order in which they are added here, so a new one comes last.</summary>
-/// <param name="empty">What a file that says nothing means.</param>
+/// <summary>
+/// The codec for a record: a mapping in a file, and a JSON object in storage. Fields are stored in the order in which they are
+/// added, so a new field must be added last.
+/// </summary>
+/// <param name="empty">The record that an empty mapping stands for.</param>
 internal sealed class RecordForm<T>(T empty) : Form<T>
 {
     private readonly List<Field<T>> _fields = [];
 
-    /// <summary>Keys of which a file has exactly one.</summary>
+    /// <summary>Keys of which exactly one must be present.</summary>
     public IReadOnlyList<string> OneOf { get; init; } = [];
 
-    /// <summary>Keys of which a file has at most one.</summary>
+    /// <summary>Keys of which at most one may be present.</summary>
     public IReadOnlyList<string> AtMostOneOf { get; init; } = [];
 
-    /// <summary>Whether the value of the first key may stand for the record alone.</summary>
+    /// <summary>If true, the value of the first key may be written instead of the whole mapping.</summary>
     public bool IsShort { get; init; }
 
-    /// <summary>Whether a file that says something of it says everything.</summary>
+    /// <summary>If true, keys that the file omits get the values of the empty record, not of the defaults passed in.</summary>
     public bool IsWhole { get; init; }
 
     public T Empty => empty;
@@ -34,18 +37,19 @@ internal sealed class RecordForm<T>(T empty) : Form<T>
         }
     }
 
-    /// <summary>A field with a key of its own.</summary>
-    /// <param name="name">Its key.</param>
-    /// <param name="form">Of its value.</param>
-    /// <param name="get">Takes it out of the record.</param>
-    /// <param name="set">Puts it there.</param>
-    /// <param name="meaning">For people, in Markdown.</param>
-    /// <param name="standard">What it is when the file does not say it, in words; otherwise the value is shown.</param>
-    /// <param name="stored">The name under which it is stored, where that is another one.</param>
-    /// <param name="always">The release since which it is stored in every record.</param>
-    /// <param name="since">The release since which it is stored where it says something; the next one when neither is given.</param>
-    /// <param name="isAround">Whether a change of it is made around what runs; any other change starts instances anew.</param>
-    /// <param name="of">Which files have it.</param>
+    /// <summary>Adds a field that has a key in files and is stored.</summary>
+    /// <param name="name">The key.</param>
+    /// <param name="form">The codec for the value.</param>
+    /// <param name="get">Reads the value from the record.</param>
+    /// <param name="set">Returns the record with a new value.</param>
+    /// <param name="meaning">Help text in Markdown.</param>
+    /// <param name="standard">Describes the default. If null, the default value itself is shown.</param>
+    /// <param name="stored">The name in storage, if it differs from the key.</param>
+    /// <param name="always">The release since which the field is stored in every record.</param>
+    /// <param name="since">The release since which the field is stored when it is not the default. If neither release is given,
+    /// the upcoming one is assumed.</param>
+    /// <param name="isAround">True if the field can change without a restart. Any other change restarts instances.</param>
+    /// <param name="of">The sections of a file in which the key is allowed.</param>
     public RecordForm<T> Add<TValue>(
         string name, Form<TValue> form, Func<T, TValue> get, Func<T, TValue, T> set, string meaning, string? standard = null, string? stored = null,
         uint always = 0, uint since = 0, bool isAround = false, KeyOf of = KeyOf.Program)
@@ -62,7 +66,7 @@ internal sealed class RecordForm<T>(T empty) : Form<T>
         }).AddStored(stored ?? name, form, get, set, always, since, isAround);
     }
 
-    /// <summary>A key whose value is stored in other fields.</summary>
+    /// <summary>Adds a file key whose value is stored in other fields.</summary>
     public RecordForm<T> AddKey(
         string name, Shape shape, Func<T, YamlMap, T> read, Func<T, T, YamlNode?> write, string meaning, string standard = "", KeyOf of = KeyOf.Program) => Add(new Field<T>
         {
@@ -74,7 +78,7 @@ internal sealed class RecordForm<T>(T empty) : Form<T>
             Write = write,
         });
 
-    /// <summary>A field that files say under other keys.</summary>
+    /// <summary>Adds a stored field that files express through other keys.</summary>
     public RecordForm<T> AddStored<TValue>(string name, Form<TValue> form, Func<T, TValue> get, Func<T, TValue, T> set, uint always = 0, uint since = 0, bool isAround = false)
     {
         bool IsSame(T one, T other) => form.IsSame(get(one), get(other));
@@ -142,7 +146,9 @@ internal sealed class RecordForm<T>(T empty) : Form<T>
 
     private void Store(CanonicalJson row, T value) => _fields.ForEach(field => field.Store(value, row));
 
-    /// <summary>As the manual shows it: numbers as they are, words as code; empty for nothing.</summary>
+    /// <summary>
+    /// Formats a default for the manual: numbers as they are, other text as code, and an empty string if there is no value.
+    /// </summary>
     private static string Usual(YamlNode value) => value switch
     {
         YamlText { Value: { Length: > 0 } text } => text.All(char.IsAsciiDigit) ? text : $"`{text}`",

@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Model.Fields;
 
-/// <summary>Any word or text. A number or flag without quotes is taken as text.</summary>
+/// <summary>Any string. An unquoted number or boolean is accepted as a string.</summary>
 internal sealed record TextShape(string Meaning) : Shape
 {
     public override string Expected => Meaning;
@@ -15,7 +15,7 @@ internal sealed record TextShape(string Meaning) : Shape
     public override JsonObject Schema() => new() { ["type"] = new JsonArray("string", "number", "boolean") };
 }
 
-/// <summary>A program and its arguments in one text. No shell runs, so nothing that takes one may be there.</summary>
+/// <summary>An executable and its arguments in one string. No shell is involved, so shell syntax is rejected.</summary>
 internal sealed partial record CommandShape : Shape
 {
     private const string ByShell = "[sh, -c, '...']";
@@ -29,10 +29,10 @@ internal sealed partial record CommandShape : Shape
         var text = ((YamlText)node).Value;
         var problem = ShellWords.Split(text) switch
         {
-            null => "a quote is not closed in this command",
-            { Words: [] } or { Words: [['-', ..], ..] } => "this command names no program: it is one text, or one list of words",
-            { Dropped: { Length: > 0 } rest } => $"'{Clip.To(rest, 64)}' takes a shell, and none runs here: write {ByShell}",
-            _ => Expansion().Match(text) is { Success: true } found ? $"'{found.Value}' takes a shell, and none runs here: write ${{NAME}} for a variable, or {ByShell}" : null,
+            null => "this command has an unclosed quote",
+            { Words: [] } or { Words: [['-', ..], ..] } => "this command names no program: write it as one string, or as one list of arguments",
+            { Dropped: { Length: > 0 } rest } => $"'{Clip.To(rest, 64)}' needs a shell, but commands run without one: write {ByShell}",
+            _ => Expansion().Match(text) is { Success: true } found ? $"'{found.Value}' needs a shell, but commands run without one: write ${{NAME}} for a variable, or {ByShell}" : null,
         };
         return problem is null ? [] : [new ShapeFault(node.At, problem)];
     }
@@ -43,7 +43,7 @@ internal sealed partial record CommandShape : Shape
     private static partial Regex Expansion();
 }
 
-/// <summary>A number, with or without quotes, since it could mean nothing else.</summary>
+/// <summary>An integer. Quotes are allowed, because the meaning is unambiguous.</summary>
 internal sealed record NumberShape(long Least, long Most) : Shape
 {
     public override string Expected => string.Create(CultureInfo.InvariantCulture, $"a whole number from {Least} to {Most}");
@@ -80,7 +80,7 @@ internal sealed record HostShape : Shape
 {
     private const string Pattern = @"^[A-Za-z0-9.\-]{1,253}(:[0-9]{1,5})?$|^\[[0-9A-Fa-f:.]+\](:[0-9]{1,5})?$";
 
-    public override string Expected => "a host name, with a port if need be, such as www.example.com";
+    public override string Expected => "a host name with an optional port, such as www.example.com";
 
     public override bool Fits(YamlNode node) => node is YamlText text && Regex.IsMatch(text.Value, Pattern, RegexOptions.CultureInvariant);
 
@@ -98,7 +98,7 @@ internal sealed record ModeShape : Shape
 
 internal sealed record TimeShape : Shape
 {
-    public override string Expected => "a time with its unit, such as 500ms, 10s, 5m, 1h";
+    public override string Expected => "a duration with its unit, such as 500ms, 10s, 5m, 1h";
 
     public override bool Fits(YamlNode node) => node is YamlText text && Quantities.TryMilliseconds(text.Value, out _);
 
@@ -116,7 +116,7 @@ internal sealed record SizeShape : Shape
 
 internal sealed record CpuShape : Shape
 {
-    public override string Expected => "cores (2, 0.5) or thousandths of one (500m)";
+    public override string Expected => "cores (2, 0.5) or millicores (500m)";
 
     public override bool Fits(YamlNode node) => node is YamlText text && Quantities.TryCpuMillis(text.Value, out _);
 

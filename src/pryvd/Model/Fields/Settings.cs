@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Fields;
 
-/// <summary>How files write what a container gets of its engine beside the usual (<see cref="ContainerSettings"/>).</summary>
+/// <summary>The file format of additional container engine options (<see cref="ContainerSettings"/>).</summary>
 internal static class Settings
 {
     public static Shape ShapeOf(ContainerSetting setting) => setting.Kind switch

@@ -2,21 +2,23 @@ using System.Text.Json.Nodes;
 
 namespace Pryvd.Model.Fields;
 
-/// <summary>The possible values at one place of a component file. The parser and the published JSON Schema both use it.</summary>
+/// <summary>
+/// The allowed values at one position in a component file. Both the parser and the published JSON Schema use it.
+/// </summary>
 internal abstract record Shape
 {
-    /// <summary>For messages: "a list of words", "a time such as 10s".</summary>
+    /// <summary>Describes the allowed values for error messages, such as "a list of words".</summary>
     public abstract string Expected { get; }
 
-    /// <summary>Whether the value is of this kind at all. <see cref="Check"/> reports faults within it.</summary>
+    /// <summary>Returns true if the value has the right type. <see cref="Check"/> reports errors within the value.</summary>
     public abstract bool Fits(YamlNode node);
 
-    /// <summary>The faults of a value that is of this kind.</summary>
+    /// <summary>Returns the errors within a value that has the right type.</summary>
     public virtual IEnumerable<ShapeFault> Check(YamlNode node) => [];
 
     public abstract JsonObject Schema();
 
-    /// <summary>The faults of any value.</summary>
+    /// <summary>Returns all errors of a value, including a wrong type.</summary>
     public IEnumerable<ShapeFault> Judge(string name, YamlNode node) => Fits(node)
         ? Check(node)
         : [new ShapeFault(node.At, $"{name} is {Shown(node)} here; it must be {Expected}")];

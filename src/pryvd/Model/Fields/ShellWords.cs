@@ -2,14 +2,17 @@ using System.Text;
 
 namespace Pryvd.Model.Fields;
 
-/// <summary>Splits a command that is written as one text into its words, as compose does. It knows quotes and nothing else of a shell: what follows an operator is left out.</summary>
-/// <param name="Words">What is run.</param>
-/// <param name="Dropped">The rest, from the operator on; empty for none.</param>
+/// <summary>
+/// Splits a command string into arguments, as compose does. Quoting is the only supported shell syntax. Everything from the first
+/// shell operator on is left out.
+/// </summary>
+/// <param name="Words">The executable and its arguments.</param>
+/// <param name="Dropped">The text from the operator on, or empty.</param>
 internal sealed record ShellWords(IReadOnlyList<string> Words, string Dropped)
 {
     private const string Operators = ";&|<>";
 
-    /// <summary>Null when a quote is not closed.</summary>
+    /// <summary>Returns null if a quote is not closed.</summary>
     public static ShellWords? Split(string text)
     {
         var words = new List<string>();
@@ -20,7 +23,7 @@ internal sealed record ShellWords(IReadOnlyList<string> Words, string Dropped)
             var c = text[at];
             if (quote == '\0' && Operators.Contains(c, StringComparison.Ordinal))
             {
-                // The number of a stream belongs to the operator, as in 2>&1.
+                // A file descriptor number belongs to the operator, as in 2>&1.
                 word = c == '>' && word is { Length: > 0 } && word.ToString().All(char.IsAsciiDigit) ? null : word;
                 Add(words, ref word);
                 return new ShellWords(words, text[at..]);

@@ -2,16 +2,20 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Fields;
 
-/// <summary>A spec in the words of a component file, without what is the default but for the count. The same spec is read of it.</summary>
+/// <summary>
+/// Converts a spec to the YAML of a component file, omitting all defaults except the count. Parsing the result gives the same
+/// spec.
+/// </summary>
 internal static class SpecWords
 {
     public static YamlMap Of(ComponentSpec spec) => Of(KeyOf.Component, spec, spec.Ports, [ImageSpec.DefaultData]);
 
-    /// <summary>Its ports and hooks are those of the component.</summary>
+    /// <summary>Converts a part. Its ports and hooks are stored with the component.</summary>
     public static YamlMap OfPart(ComponentSpec whole, ComponentSpec part) =>
         Of(KeyOf.Part, part with { Hooks = whole.Hooks.Where(hook => hook.Value.Part == part.Name).ToDictionary() }, [.. whole.Ports.Where(port => port.Part == part.Name)], []);
 
-    /// <param name="data">What a container keeps whose file says nothing of that.</param>
+    /// <summary>Converts a component or a part.</summary>
+    /// <param name="data">The default data paths of a container.</param>
     private static YamlMap Of(KeyOf kind, ComponentSpec spec, IReadOnlyList<PortSpec> ports, IReadOnlyList<string> data)
     {
         var port = ports is [var only] ? only.Name : "";

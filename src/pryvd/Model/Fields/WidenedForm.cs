@@ -29,7 +29,8 @@ internal sealed class WidenedForm<T>(Form<T> form, Func<JsonElement, bool> isFor
 
 internal static class WidenedForms
 {
-    /// <param name="form">Of a number.</param>
-    /// <param name="former">The highest that nodes of 0.3 take.</param>
+    /// <summary>Makes numbers above the old limit require the newest command set.</summary>
+    /// <param name="form">The codec for the number.</param>
+    /// <param name="former">The highest value that nodes of 0.3 accept.</param>
     public static Form<int> UpTo(this Form<int> form, int former) => new WidenedForm<int>(form, stored => stored.GetInt64() <= former);
 }

@@ -4,39 +4,41 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Jobs;
 
-/// <summary>A long operation in steps (R9). Every leader goes on with it from this record alone.</summary>
+/// <summary>A long-running operation that consists of steps (R9). Any leader can continue it from this record alone.</summary>
 public sealed record Job
 {
     public const int MaxMessage = 500;
 
-    /// <summary>The value with the name of the node from which a job moves an instance.</summary>
+    /// <summary>Key of the value that names the node from which a job moves an instance.</summary>
     public const string From = "from";
 
-    /// <summary>The value that says for how many milliseconds that node keeps what it had; absent for a day.</summary>
+    /// <summary>
+    /// Key of the value that says for how many milliseconds the source node keeps its copy. The default is one day.
+    /// </summary>
     public const string Keep = "keep_ms";
 
-    /// <summary>0 until it has been started.</summary>
+    /// <summary>0 until the job has been started.</summary>
     public long Id { get; init; }
 
-    /// <summary>Such as <c>drain</c>; its steps are in the folder Jobs.</summary>
+    /// <summary>The kind of operation, such as <c>drain</c>. Its steps are defined in the folder Operations.</summary>
     public required string Kind { get; init; }
 
-    /// <summary>What it works on now, and no other job may meanwhile (O3), such as <c>node/n2</c>.</summary>
+    /// <summary>The objects that the job currently has locked against other jobs (O3), such as <c>node/n2</c>.</summary>
     public required ImmutableArray<string> Subjects { get; init; }
 
-    /// <summary>What was asked for, and what a step keeps for later ones.</summary>
+    /// <summary>The job's parameters, and values that steps pass to later steps.</summary>
     public required ImmutableSortedDictionary<string, string> Values { get; init; }
 
     public JobState State { get; init; }
 
     public required string Step { get; init; }
 
-    /// <summary>For people: what it waits for, or how it ended.</summary>
+    /// <summary>Tells operators what the job is waiting for, or how it ended.</summary>
     public string Message { get; init; } = "";
 
     public JobWork? Work { get; init; }
 
-    /// <summary>Who started it.</summary>
+    /// <summary>The actor that started the job.</summary>
     public Actor Actor { get; init; } = new("", -1, 0);
 
     public string Cause { get; init; } = "";
@@ -45,66 +47,75 @@ public sealed record Job
 
     public long ChangedMs { get; init; }
 
-    /// <summary>Index of its last change.</summary>
+    /// <summary>Index of the command that last changed the job.</summary>
     public LogIndex Changed { get; init; }
 
     public bool IsOpen => State is JobState.Running or JobState.Waiting or JobState.Halted or JobState.Cancelling;
 
-    /// <summary>A value, or the empty text.</summary>
+    /// <summary>Returns a value, or an empty string if it is not set.</summary>
     public string this[string name] => Values.GetValueOrDefault(name, "");
 
-    /// <summary>The empty text removes the value.</summary>
+    /// <summary>Sets a value. An empty string removes it.</summary>
     public Job With(string name, string value) => this with { Values = value.Length == 0 ? Values.Remove(name) : Values.SetItem(name, value) };
 }
 
-/// <summary>A job after a step, and what is done to nodes together with that.</summary>
+/// <summary>A job's record after a step, and the node changes that are applied together with it.</summary>
 public sealed record JobChange(Job Job, ImmutableArray<NodeWish> Nodes)
 {
-    /// <summary>Decisions on instances that are carried out with it.</summary>
+    /// <summary>Decisions about instances that are applied together with the step.</summary>
     public ImmutableArray<JobDecision> Instances { get; init; } = [];
 
-    /// <summary>Users that get another home with it.</summary>
+    /// <summary>Changes of users' homes that are applied together with the step.</summary>
     public ImmutableArray<UserWish> Users { get; init; } = [];
 
-    /// <summary>What was saved with the step (<see cref="ClusterState.Backups"/>).</summary>
+    /// <summary>The subjects that the step backed up (<see cref="ClusterState.Backups"/>).</summary>
     public ImmutableArray<string> Saved { get; init; } = [];
 
-    /// <summary>Nothing changes but the leader.</summary>
+    /// <summary>The step only requires leadership to move to another node.</summary>
     public bool NeedsOtherLeader { get; init; }
 }
 
-/// <summary>One of <see cref="NodeActions"/> for a node.</summary>
+/// <summary>One of the <see cref="NodeActions"/>, to be applied to a node.</summary>
 public sealed record NodeWish(string Node, string Action);
 
-/// <summary>How a job stands. The last three are ends.</summary>
+/// <summary>The state of a job. The last three states are final.</summary>
 public enum JobState
 {
     Running,
 
-    /// <summary>It goes on when a person approves.</summary>
+    /// <summary>The job is waiting for an operator's approval.</summary>
     Waiting,
 
-    /// <summary>A step failed. A person lets it try again, or cancels it.</summary>
+    /// <summary>A step failed. An operator must retry or cancel the job.</summary>
     Halted,
 
-    /// <summary>It goes back, step by step.</summary>
+    /// <summary>The job is being rolled back, one step at a time.</summary>
     Cancelling,
     Done,
 
-    /// <summary>It could not go on, and nothing was left to take back.</summary>
+    /// <summary>The job could not continue, and there was nothing left to roll back.</summary>
     Failed,
     Cancelled,
 }
 
-/// <summary>A user gets another home, together with a step of a job. It is refused where one of both instances has stopped or moved since it was decided.</summary>
-/// <param name="Key">Of the <see cref="Users.UserName"/>.</param>
-/// <param name="FromGeneration">Of the assignment that the source had.</param>
-/// <param name="ToGeneration">The same for the target.</param>
+/// <summary>
+/// Moves a user to another home, together with a step of a job. It is rejected if either instance has stopped or moved since the
+/// decision.
+/// </summary>
+/// <param name="Key">The key of the <see cref="Users.UserName"/>.</param>
+/// <param name="FromGeneration">Generation of the source's assignment.</param>
+/// <param name="ToGeneration">Generation of the target's assignment.</param>
 public sealed record UserWish(string Key, InstanceId From, long FromGeneration, InstanceId To, long ToGeneration)
 {
-    /// <summary>Of a user whom the cluster does not know, and who lives in <see cref="To"/> from then on; empty for all others.</summary>
+    /// <summary>
+    /// For a user that the cluster does not know yet, the name under which the user is created in <see cref="To"/>. Otherwise
+    /// empty.
+    /// </summary>
     public string NewName { get; init; } = "";
 
-    /// <summary>In place of all that, <see cref="From"/> shall have nothing of the user any more. Whoever lives there is removed.</summary>
+    /// <summary>
+    /// Instead of a move, all of the user's data is to be deleted from <see cref="From"/>. If that is the user's home, the user
+    /// is removed.
+    /// </summary>
     public bool Ends { get; init; }
 }

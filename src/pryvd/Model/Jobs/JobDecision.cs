@@ -3,22 +3,22 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Jobs;
 
-/// <summary>What a job decides on an instance. It names the versions of the records from which it was decided (O4).</summary>
-/// <param name="Instance">It has an assignment.</param>
-/// <param name="Action">One of the words below.</param>
-/// <param name="Reason">For people.</param>
+/// <summary>A job's decision about an instance. It names the versions of the records on which it is based (O4).</summary>
+/// <param name="Instance">An instance that has an assignment.</param>
+/// <param name="Action">One of the action constants of this type.</param>
+/// <param name="Reason">An explanation for operators.</param>
 public sealed record JobDecision(InstanceId Instance, string Action, string Reason)
 {
-    /// <summary>It stops where it is, and keeps its home.</summary>
+    /// <summary>Stops the instance on its node and keeps its home.</summary>
     public const string Stop = "stop";
 
-    /// <summary>It starts anew where it is.</summary>
+    /// <summary>Restarts the instance on its node.</summary>
     public const string Restart = "restart";
 
-    /// <summary>It becomes the primary of its copies, and who was follows it.</summary>
+    /// <summary>Makes the copy the primary. The previous primary becomes a follower.</summary>
     public const string MakePrimary = "promote";
 
-    /// <summary>Another node has its home from now on, with all its data. Only a job can say so.</summary>
+    /// <summary>Makes another node, which has all the data, the instance's home. Only a job can decide this.</summary>
     public const string Move = "move";
 
     /// <summary>The data from before an update, or a backup, has replaced the data that a rollback was waiting to replace.</summary>
@@ -27,10 +27,10 @@ public sealed record JobDecision(InstanceId Instance, string Action, string Reas
     /// <summary>Its data was replaced. Copies of the previous data do not take over by themselves.</summary>
     public const string Replace = "replace";
 
-    /// <summary>For a move: who gets it.</summary>
+    /// <summary>For a move, the target node.</summary>
     public NodeId Node { get; init; }
 
-    /// <summary>For a move: the numbers of its ports there.</summary>
+    /// <summary>For a move, the port numbers on the target node.</summary>
     public IReadOnlyDictionary<string, int> Ports { get; init; } = new SortedDictionary<string, int>(StringComparer.Ordinal);
 
     /// <summary>For the move of a failover, from command set 5 on: the time of the standby.</summary>
@@ -40,9 +40,9 @@ public sealed record JobDecision(InstanceId Instance, string Action, string Reas
 
     public required LogIndex AssignmentChanged { get; init; }
 
-    /// <summary>For a promotion: of the primary so far.</summary>
+    /// <summary>For a promotion, the index of the last change to the current primary's assignment.</summary>
     public LogIndex PrimaryChanged { get; init; }
 
-    /// <summary>For a move.</summary>
+    /// <summary>For a move, the index of the last change to the target node's record.</summary>
     public LogIndex NodeChanged { get; init; }
 }

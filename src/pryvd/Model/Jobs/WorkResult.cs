@@ -1,8 +1,8 @@
 namespace Pryvd.Model.Jobs;
 
-/// <summary>What a node says of work that it was given.</summary>
-/// <param name="Id">Of the <see cref="JobWork"/>.</param>
-/// <param name="Detail">For people: how it ended.</param>
+/// <summary>A node's report about a task that was assigned to it.</summary>
+/// <param name="Id">The id of the <see cref="JobWork"/>.</param>
+/// <param name="Detail">Tells operators how the task ended.</param>
 public sealed record WorkResult(string Id, WorkState State, string Detail);
 
 public enum WorkState
@@ -11,6 +11,6 @@ public enum WorkState
     Done,
     Failed,
 
-    /// <summary>Nobody can tell whether it was carried out.</summary>
+    /// <summary>It is unknown whether the task was carried out.</summary>
     Lost,
 }

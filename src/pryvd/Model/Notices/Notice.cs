@@ -5,34 +5,39 @@ namespace Pryvd.Model.Notices;
 /// <param name="Text">A whole sentence or more.</param>
 public sealed record Notice(AlertCode Code, string Subject, string Text)
 {
-    /// <summary>The longest that records keep.</summary>
+    /// <summary>Maximum length of a stored key.</summary>
     public const int MaxKey = 300;
 
     public NoticeKind Kind => Code.Kind;
 
-    /// <summary>Something does not serve.</summary>
+    /// <summary>True if a service is unavailable.</summary>
     public bool IsOutage { get; init; }
 
-    /// <summary>It needs nobody, because it ends by itself.</summary>
+    /// <summary>True if the condition resolves automatically and needs no operator.</summary>
     public bool IsPassing { get; init; }
 
-    /// <summary>Components that it concerns, besides that of its subject.</summary>
+    /// <summary>The affected components, in addition to that of the subject.</summary>
     public IReadOnlyList<string> Components { get; init; } = [];
 
-    /// <summary>The same as long as it is the same matter, whatever its text says meanwhile.</summary>
+    /// <summary>Identifies the alert. The key stays the same while the text changes.</summary>
     public string Key => $"{Kind.Word()} {Subject}";
 
-    /// <summary>Of an instance its component, otherwise the subject.</summary>
+    /// <summary>The component if the subject is an instance, otherwise the subject.</summary>
     public string Topic => TopicOf(Key);
 
-    /// <summary>Those of instances of one component are the same.</summary>
+    /// <summary>Returns the topic for a key. All instances of a component share one topic.</summary>
     public static string TopicOf(string key) => key[(key.IndexOf(' ', StringComparison.Ordinal) + 1)..] is var subject && subject.Split('/') is ["instance", var component, _] ? component : subject;
 
-    /// <summary>What a matter is called once it is over and nobody knows its text any more.</summary>
+    /// <summary>Returns a display name for a resolved alert, whose text is no longer known.</summary>
     public static string NameOf(string key)
     {
         var (kind, subject) = key.IndexOf(' ', StringComparison.Ordinal) is > 0 and var at ? (key[..at], key[(at + 1)..]) : ("", key);
         var (type, name) = subject.IndexOf('/', StringComparison.Ordinal) is > 0 and var slash ? (subject[..slash], subject[(slash + 1)..]) : (subject, subject);
-        return kind == NoticeKind.Job.Word() ? $"{kind} {name}" : type == kind || kind == NoticeKind.Instance.Word() ? name : $"{kind} of {name}";
+        if (kind == NoticeKind.Job.Word())
+        {
+            return $"{kind} {name}";
+        }
+
+        return type == kind || kind == NoticeKind.Instance.Word() ? name : $"{kind} of {name}";
     }
 }

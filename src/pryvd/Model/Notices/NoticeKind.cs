@@ -1,20 +1,20 @@
 namespace Pryvd.Model.Notices;
 
-/// <summary>What a notice is about. People choose by these words who gets which messages.</summary>
+/// <summary>The category of a notice. Operators use these names to choose which receiver gets which notifications.</summary>
 public enum NoticeKind
 {
     /// <summary>The cluster as a whole: its voters, its leader, its settings.</summary>
     Cluster,
 
-    /// <summary>A node that is dead, and what waits for it.</summary>
+    /// <summary>A dead node, and anything that is waiting for it.</summary>
     Node,
 
-    /// <summary>An instance that does not run as it should.</summary>
+    /// <summary>An instance that is not running correctly.</summary>
     Instance,
 
     Update,
 
-    /// <summary>A run at a set time.</summary>
+    /// <summary>A scheduled run.</summary>
     Run,
 
     Job,
@@ -29,10 +29,10 @@ public enum NoticeKind
 
     Reboot,
 
-    /// <summary>A machine that does what its cluster does not know of, or a list of machines.</summary>
+    /// <summary>A machine that runs something unknown to its cluster, or a source of machines.</summary>
     Machine,
 
-    /// <summary>Messages that cannot be delivered.</summary>
+    /// <summary>Notifications that cannot be delivered.</summary>
     Message,
 }
 

@@ -6,8 +6,8 @@ using Pryvd.Model.Rows;
 namespace Pryvd.Model.Notices;
 
 /// <summary>
-/// Of what nobody is told for a while, such as during work on it: the value of one setting, an object with a moment for each name. A name is that of a
-/// component, of a node or of a kind of notices.
+/// Temporarily suppresses notifications, for example during maintenance. The setting is a JSON object that maps each silenced
+/// name to an end time. A name is a component, a node or a kind of notice.
 /// </summary>
 public static class Silence
 {
@@ -19,12 +19,12 @@ public static class Silence
 
     public const int MostNames = 100;
 
-    /// <summary>Nobody should forget that nobody is told.</summary>
+    /// <summary>Silences are limited so that they cannot be forgotten.</summary>
     public static readonly TimeSpan Longest = TimeSpan.FromDays(30);
 
     private const string Format = "yyyy-MM-dd'T'HH:mm:ss'Z'";
 
-    /// <returns>Until when, in the cluster's time, by name. What is over is not among them.</returns>
+    /// <summary>Returns the end of each active silence in cluster time, by name. Expired silences are omitted.</summary>
     public static SortedDictionary<string, long> Of(VarTable vars, long nowMs)
     {
         var silences = new SortedDictionary<string, long>(StringComparer.Ordinal);
@@ -45,7 +45,7 @@ public static class Silence
         return silences;
     }
 
-    /// <summary>The value of the setting.</summary>
+    /// <summary>Formats silences as the value of the setting.</summary>
     public static string Text(IReadOnlyDictionary<string, long> silences)
     {
         var json = new CanonicalJson();
@@ -57,16 +57,16 @@ public static class Silence
         return json.EndText();
     }
 
-    /// <summary>Whether one of the names means a matter.</summary>
-    /// <param name="key">As <see cref="Notice.Key"/>.</param>
+    /// <summary>Returns true if any of the silences applies to an alert.</summary>
+    /// <param name="key">A <see cref="Notice.Key"/>.</param>
     public static bool Covers(IReadOnlyDictionary<string, long> silences, string key) => silences.Count > 0
         && (silences.ContainsKey(Everything) || silences.ContainsKey(key.Split(' ')[0]) || (key.Split('/') is [_, var name, ..] && silences.ContainsKey(name)));
 
-    /// <summary>Whether there is something of this name.</summary>
+    /// <summary>Returns true if the name is the wildcard, a kind of notice, or an existing component or node.</summary>
     public static bool Knows(ClusterState state, string name) =>
         name == Everything || NoticeKinds.Words.Contains(name) || state.Running.Components.ContainsKey(name) || state.Nodes.FindLiving(name) is not null;
 
-    /// <summary>What is wrong with a value of the setting, or null.</summary>
+    /// <summary>Returns an error message, or null if the value is valid.</summary>
     public static string? Problem(string json)
     {
         using var document = JsonDocument.Parse(json);

@@ -4,7 +4,10 @@ using static Pryvd.Model.JsonFields;
 
 namespace Pryvd.Model.Receivers;
 
-/// <summary>Reads the value of a variable <c>pryvd.notify.NAME</c>. It is checked where it is still readable, before it is sealed.</summary>
+/// <summary>
+/// Parses the value of a <c>pryvd.notify.NAME</c> variable. The value is validated before it is encrypted, while it is still
+/// readable.
+/// </summary>
 public static class ReceiverJson
 {
     private const int MaxNames = 100;
@@ -16,7 +19,7 @@ public static class ReceiverJson
     private static readonly string[] Filters = ["components", "groups", "kinds"];
     private static readonly string[] Keys = [.. Forms, .. OfMail, "headers", "body", .. Filters];
 
-    /// <summary>What is wrong with the value, to print after its key; null when it is a receiver.</summary>
+    /// <summary>Returns an error message to print after the variable's key, or null if the value is a valid receiver.</summary>
     public static string? Problem(string json)
     {
         using var document = JsonDocument.Parse(json);
@@ -26,12 +29,12 @@ public static class ReceiverJson
         }
         catch (InvalidOperationException)
         {
-            // Half of a surrogate pair, which JSON can write and no text can hold.
+            // JSON can encode a lone surrogate, which is not valid Unicode text.
             return "has a text that is not valid Unicode";
         }
     }
 
-    /// <summary>Reads a value without a problem.</summary>
+    /// <summary>Parses a value that has already been validated.</summary>
     public static ReceiverSetting Read(string name, string json)
     {
         using var document = JsonDocument.Parse(json);
@@ -71,13 +74,30 @@ public static class ReceiverJson
         };
     }
 
-    private static string? MailProblem(JsonElement value) =>
-        OfMail.FirstOrDefault(key => value.TryGetProperty(key, out _)) is not { } first ? null
-        : !value.TryGetProperty("mail", out _) ? $"has '{first}', which is for mail only"
-        : OfMail.FirstOrDefault(key => value.TryGetProperty(key, out _) && !IsText(value, key)) is { } empty ? $"needs a text as '{empty}'"
-        : value.TryGetProperty("from", out _) && !Text(value, "from").Contains('@', StringComparison.Ordinal) ? "needs an address as 'from'"
-        : value.TryGetProperty("user", out _) != value.TryGetProperty("password", out _) ? "needs 'user' and 'password' together"
-        : null;
+    private static string? MailProblem(JsonElement value)
+    {
+        if (OfMail.FirstOrDefault(key => value.TryGetProperty(key, out _)) is not { } first)
+        {
+            return null;
+        }
+
+        if (!value.TryGetProperty("mail", out _))
+        {
+            return $"has '{first}', which is for mail only";
+        }
+
+        if (OfMail.FirstOrDefault(key => value.TryGetProperty(key, out _) && !IsText(value, key)) is { } empty)
+        {
+            return $"needs a text as '{empty}'";
+        }
+
+        if (value.TryGetProperty("from", out _) && !Text(value, "from").Contains('@', StringComparison.Ordinal))
+        {
+            return "needs an address as 'from'";
+        }
+
+        return value.TryGetProperty("user", out _) != value.TryGetProperty("password", out _) ? "needs 'user' and 'password' together" : null;
+    }
 
     private static string? WebProblem(JsonElement value)
     {
@@ -87,12 +107,23 @@ public static class ReceiverJson
             return "has 'body', which is for 'http' only";
         }
 
-        return !value.TryGetProperty("headers", out var headers) ? null
-            : !isWeb ? "has 'headers', which are for web requests only"
-            : headers.ValueKind != JsonValueKind.Object || headers.EnumerateObject().Count() > MaxHeaders || !headers.EnumerateObject().All(header => Names.IsName(header.Name) && IsText(headers, header.Name))
-                ? """needs texts as 'headers', such as {"Authorization": "Bearer ..."}"""
-            : headers.EnumerateObject().DistinctBy(header => header.Name, StringComparer.OrdinalIgnoreCase).Count() < headers.EnumerateObject().Count() ? "has a header twice"
-            : null;
+        if (!value.TryGetProperty("headers", out var headers))
+        {
+            return null;
+        }
+
+        if (!isWeb)
+        {
+            return "has 'headers', which are for web requests only";
+        }
+
+        if (headers.ValueKind != JsonValueKind.Object || headers.EnumerateObject().Count() > MaxHeaders || !headers.EnumerateObject().All(header => Names.IsName(header.Name) && IsText(headers, header.Name)))
+        {
+            return """needs texts as 'headers', such as {"Authorization": "Bearer ..."}""";
+        }
+
+        var distinctCount = headers.EnumerateObject().DistinctBy(header => header.Name, StringComparer.OrdinalIgnoreCase).Count();
+        return distinctCount < headers.EnumerateObject().Count() ? "has a header twice" : null;
     }
 
     private static string? FilterProblem(JsonElement value)
@@ -102,9 +133,17 @@ public static class ReceiverJson
             return $"needs a list of names as '{wrong}', such as [\"web\"]";
         }
 
-        return Filters.FirstOrDefault(key => value.TryGetProperty("alive", out _) && value.TryGetProperty(key, out _)) is { } without ? $"has '{without}' for 'alive', which tells nothing but that all is well"
-            : Texts(value, "kinds").FirstOrDefault(kind => !NoticeKinds.Words.Contains(kind)) is { } unknown ? $"has the kind '{Clip.To(unknown, 32)}', which is none of {string.Join(", ", NoticeKinds.Words)}"
-            : null;
+        if (Filters.FirstOrDefault(key => value.TryGetProperty("alive", out _) && value.TryGetProperty(key, out _)) is { } filter)
+        {
+            return $"has '{filter}' for 'alive', which tells nothing but that all is well";
+        }
+
+        if (Texts(value, "kinds").FirstOrDefault(kind => !NoticeKinds.Words.Contains(kind)) is { } unknown)
+        {
+            return $"has the kind '{Clip.To(unknown, 32)}', which is none of {string.Join(", ", NoticeKinds.Words)}";
+        }
+
+        return null;
     }
 
     private static bool IsNames(JsonElement names) =>

@@ -4,27 +4,27 @@ using Pryvd.Model.Notices;
 namespace Pryvd.Model.Receivers;
 
 /// <summary>
-/// What a receiver of messages was told, so that the next leader goes on from there. It is recorded once for each message, and while a message has to
-/// wait, when something is to be told that might be over by then.
+/// What a receiver has been notified of, so that the next leader can continue from there. It is recorded after each message. It
+/// is also recorded while a message is delayed, if an alert might resolve before it is sent.
 /// </summary>
-/// <param name="Receiver">Its name.</param>
-/// <param name="Problem">Why the last messages could not be delivered; empty when they were.</param>
-/// <param name="SentMs">When the last message was delivered, in the cluster's time.</param>
-/// <param name="PauseMs">The next one waits for so long after that.</param>
-/// <param name="Open">Matters that have not ended, or whose end was not told, by <see cref="Notice.Key"/>.</param>
+/// <param name="Receiver">Name of the receiver.</param>
+/// <param name="Problem">Why the last messages could not be delivered, or empty if they were.</param>
+/// <param name="SentMs">Cluster time at which the last message was delivered.</param>
+/// <param name="PauseMs">Minimum time between that message and the next.</param>
+/// <param name="Open">Alerts that are active, or whose resolution has not been sent, by <see cref="Notice.Key"/>.</param>
 public sealed record Told(string Receiver, string Problem, long SentMs, int PauseMs, ImmutableSortedDictionary<string, OpenMatter> Open)
 {
-    /// <summary>Of open matters. What is beyond that is told when others are over.</summary>
+    /// <summary>Maximum number of open alerts. Further alerts are sent when others have resolved.</summary>
     public const int MaxOpen = 1_000;
 
     public const int MaxProblem = 300;
 
-    /// <summary>The beginning of the problem while nobody knows where the messages go.</summary>
+    /// <summary>Prefix of the error while the receiver's setting cannot be read.</summary>
     private const string Unread = "its setting cannot be read: ";
 
     public static Told Nothing(string receiver) => new(receiver, "", 0, 0, ImmutableSortedDictionary.Create<string, OpenMatter>(StringComparer.Ordinal));
 
-    /// <summary>The leader cannot read where the messages go.</summary>
+    /// <summary>True if the leader cannot read the receiver's setting, and so does not know the destination.</summary>
     public bool IsUnread => Problem.StartsWith(Unread, StringComparison.Ordinal);
 
     public static string WhyUnread(string reason) => Unread + reason;
@@ -32,6 +32,7 @@ public sealed record Told(string Receiver, string Problem, long SentMs, int Paus
     public bool SaysAs(Told other) => (Problem, SentMs, PauseMs) == (other.Problem, other.SentMs, other.PauseMs) && Open.SequenceEqual(other.Open);
 }
 
-/// <param name="SinceMs">When it began, in the cluster's time.</param>
-/// <param name="IsTold">Whether a message said that.</param>
+/// <summary>An alert that is being tracked for a receiver.</summary>
+/// <param name="SinceMs">Cluster time at which the alert began.</param>
+/// <param name="IsTold">Whether the receiver has been notified of it.</param>
 public readonly record struct OpenMatter(long SinceMs, bool IsTold);

@@ -2,7 +2,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>Rows of a name and a number: table graces under the node's id, user_counts under the instance, and backups, when something was saved last, under its name.</summary>
+/// <summary>
+/// Rows that hold a name and a number: table graces (keyed by node id), user_counts (keyed by instance) and backups (time of the
+/// last backup, keyed by subject).
+/// </summary>
 public static class AmountRow
 {
     public static byte[] Write(KeyValuePair<NodeId, long> grace) => Write("node", grace.Key.Value, "grace_ms", grace.Value);

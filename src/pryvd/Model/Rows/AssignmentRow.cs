@@ -2,15 +2,17 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table assignments, under the instance. The spec is named by its version, so that a row stays small.</summary>
+/// <summary>A row of table assignments, keyed by instance. The spec is referenced by its version to keep the row small.</summary>
 public static class AssignmentRow
 {
     public static byte[] Write(Assignment item) => Fields(item).Number("changed", item.Changed.Value).End();
 
-    /// <summary>What an event shows of an assignment; the decision's reason is part of it (O5).</summary>
+    /// <summary>Formats an assignment for an event, including the reason for the decision (O5).</summary>
     public static string Show(Assignment item, string nodeName) => Fields(item).Text("node_name", nodeName).EndText();
 
-    /// <param name="specOf">The spec of a component in a version; it throws a <see cref="FormatException"/> when there is none.</param>
+    /// <summary>Parses a row.</summary>
+    /// <param name="specOf">Returns the spec of a component version, or throws <see cref="FormatException"/> if there is
+    /// none.</param>
     public static Assignment Read(string key, string json, Func<string, long, ComponentSpec> specOf) => RowReader.Read(key, json, row => new Assignment
     {
         Instance = row.Instance(),
@@ -44,7 +46,7 @@ public static class AssignmentRow
         Changed = row.Index("changed"),
     });
 
-    // Left out where there are none.
+    // The field is omitted if the list is empty.
     private static CanonicalJson Runs(this CanonicalJson json, IReadOnlyList<PastRun> runs) => runs.Count == 0 ? json
         : json.Objects("runs", runs.Select(run => new CanonicalJson().Number("start_ms", run.StartMs).Number("end_ms", run.EndMs).OptionalText("failure", run.Failure)));
 

@@ -3,8 +3,8 @@ using System.Text;
 namespace Pryvd.Model.Rows;
 
 /// <summary>
-/// Writes one JSON object. It is our own because the bytes go into the digest: they must not depend on a library's version,
-/// as escaping in System.Text.Json does. Only what JSON demands is escaped.
+/// Writes one JSON object with stable bytes. The bytes go into the digest, so they must not depend on a library version, as the
+/// escaping of System.Text.Json does. Only characters that JSON requires are escaped.
 /// </summary>
 public sealed class CanonicalJson
 {
@@ -14,7 +14,7 @@ public sealed class CanonicalJson
 
     public CanonicalJson() => Append('{');
 
-    /// <summary>Begins anew, on the same buffer.</summary>
+    /// <summary>Starts a new object, reusing the buffer.</summary>
     public CanonicalJson Clear()
     {
         (_length, _needsComma) = (0, false);
@@ -29,7 +29,7 @@ public sealed class CanonicalJson
         return this;
     }
 
-    /// <summary>For the empty text no field is written.</summary>
+    /// <summary>Omits the field if the value is empty.</summary>
     public CanonicalJson OptionalText(string name, ReadOnlySpan<char> value) => value.IsEmpty ? this : Text(name, value);
 
     public CanonicalJson Number(string name, long value)
@@ -39,12 +39,12 @@ public sealed class CanonicalJson
         return this;
     }
 
-    /// <summary>Nothing where it is 0.</summary>
+    /// <summary>Omits the field if the value is 0.</summary>
     public CanonicalJson OptionalNumber(string name, long value) => value == 0 ? this : Number(name, value);
 
     public CanonicalJson Flag(string name, bool value) => Json(name, value ? "true" : "false");
 
-    /// <summary>The fields that follow are those of an object within, until <see cref="EndObject"/>.</summary>
+    /// <summary>Starts a nested object, which gets all fields until <see cref="EndObject"/>.</summary>
     public CanonicalJson BeginObject(string name)
     {
         Name(name);
@@ -60,13 +60,13 @@ public sealed class CanonicalJson
         return this;
     }
 
-    /// <summary>Base64.</summary>
+    /// <summary>Writes the bytes as Base64.</summary>
     public CanonicalJson Bytes(string name, Google.Protobuf.ByteString value) => Text(name, value.ToBase64());
 
-    /// <summary>Base64; for no bytes no field is written.</summary>
+    /// <summary>Writes the bytes as Base64, or omits the field if there are none.</summary>
     public CanonicalJson OptionalBytes(string name, Google.Protobuf.ByteString value) => value.IsEmpty ? this : Bytes(name, value);
 
-    /// <summary>A value that is valid JSON already, as it stands; for the empty text no field is written.</summary>
+    /// <summary>Writes raw JSON unchanged, or omits the field if the text is empty.</summary>
     public CanonicalJson Json(string name, string json)
     {
         if (json.Length > 0)
@@ -78,7 +78,7 @@ public sealed class CanonicalJson
         return this;
     }
 
-    /// <summary>As the other one, for what is UTF-8 already.</summary>
+    /// <summary>Writes raw UTF-8 JSON unchanged, or omits the field if the text is empty.</summary>
     public CanonicalJson Json(string name, Utf8Text json)
     {
         if (!json.IsEmpty)
@@ -143,7 +143,7 @@ public sealed class CanonicalJson
     /// <summary>Closes the object; nothing can be added afterwards.</summary>
     public byte[] End() => Close().ToArray();
 
-    /// <summary>As <see cref="End"/>; the bytes hold until <see cref="Clear"/>.</summary>
+    /// <summary>Like <see cref="End"/>, but without copying. The bytes are valid until <see cref="Clear"/>.</summary>
     public ReadOnlySpan<byte> Close()
     {
         Append('}');

@@ -2,7 +2,7 @@ using Pryv.Consensus;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>The one row of table cluster.</summary>
+/// <summary>The single row of table cluster.</summary>
 public static class ClusterRow
 {
     public const string Key = "cluster";

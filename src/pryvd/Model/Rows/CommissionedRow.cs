@@ -1,11 +1,11 @@
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table commissioned, under the node's name.</summary>
+/// <summary>A row of table commissioned, keyed by node name.</summary>
 public static class CommissionedRow
 {
     public static byte[] Write(Commissioned commissioned) => Build(commissioned).End();
 
-    /// <summary>What an event shows of it.</summary>
+    /// <summary>Formats the record for an event.</summary>
     public static string Show(Commissioned commissioned) => Build(commissioned).EndText();
 
     public static Commissioned Read(string key, string json) => RowReader.Read(

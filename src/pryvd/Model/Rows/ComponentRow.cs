@@ -2,15 +2,15 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table components, under the component's name.</summary>
+/// <summary>A row of table components, keyed by component name.</summary>
 public static class ComponentRow
 {
     public static byte[] Write(Component component) => Fields(component).Number("changed", component.Changed.Value).End();
 
-    /// <summary>What an event shows of a component.</summary>
+    /// <summary>Formats a component for an event.</summary>
     public static string Show(Component component) => Fields(component).EndText();
 
-    /// <summary>The update alone; empty when there is nothing to tell of it.</summary>
+    /// <summary>Formats only the update state, or returns an empty string if there is no update.</summary>
     public static string ShowUpdate(Component component) =>
         component.Update == UpdateState.None ? "" : Of(component.Update).Number("version", component.Version).EndText();
 
@@ -38,7 +38,7 @@ public static class ComponentRow
             .Flag("stopped", component.Stopped)
             .Flag("deleting", component.Deleting);
 
-        // Left out where there is none, as in rows of earlier versions.
+        // Fields with default values are omitted, so that the row matches those of earlier versions.
         return (component.Update == UpdateState.None ? json : json.Object("update", Of(component.Update))).OptionalNumber("restart", component.RestartFrom).OptionalNumber("released", component.Released)
             .OptionalText("left_data", component.LeftData == LeftData.Stays ? "" : component.LeftData.Word()).OptionalNumber("empty_from", component.EmptyFrom).Json("spec", component.SpecJson);
     }

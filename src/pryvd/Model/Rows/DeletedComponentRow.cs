@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table deleted_components, under the component's name.</summary>
+/// <summary>A row of table deleted_components, keyed by component name.</summary>
 public static class DeletedComponentRow
 {
     public static byte[] Write(DeletedComponent item) => new CanonicalJson()

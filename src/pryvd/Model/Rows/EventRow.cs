@@ -2,26 +2,32 @@ using Pryv.Consensus;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table events, under the position in its sortable form, which stands nowhere else.</summary>
+/// <summary>
+/// A row of table events, keyed by the sortable form of the event's position. The position is stored only in the key.
+/// </summary>
 public static class EventRow
 {
-    /// <summary>The bytes hold until the scratch is used again.</summary>
+    /// <summary>The returned bytes are valid until the scratch writer is reused.</summary>
     public static ReadOnlySpan<byte> Write(Event item, CanonicalJson scratch) => Begin(item, scratch)
         .Text("subject", item.Subject)
         .Json("old", item.OldValue)
         .Json("new", item.NewValue)
         .Close();
 
-    /// <summary>As the other one, of an event that made a version of a variable: its values stand in the history alone, and the version names the subject.</summary>
-    /// <param name="history">The key of the new version there.</param>
+    /// <summary>
+    /// Writes an event that created a version of a variable. The values are stored only in the history, and the history key also
+    /// identifies the subject.
+    /// </summary>
+    /// <param name="history">The history key of the new version.</param>
     public static ReadOnlySpan<byte> Write(Event item, ReadOnlySpan<char> history, CanonicalJson scratch) => Begin(item, scratch)
         .Text("history", history)
         .Close();
 
-    /// <param name="valuesOf">The old and the new value of the event at an index that made the version with this key in the history.</param>
+    /// <summary>Parses a row.</summary>
+    /// <param name="valuesOf">Returns the old and new value of a variable event, given its history key and log index.</param>
     public static Event Read(string key, string json, Func<string, LogIndex, (Utf8Text Old, Utf8Text New)> valuesOf) => RowReader.Read(key, json, row =>
     {
-        var position = EventPosition.TryParse(key, out var found) ? found : throw new FormatException("its key is no position");
+        var position = EventPosition.TryParse(key, out var found) ? found : throw new FormatException("its key is not an event position");
         var history = row.OptionalText("history");
         var (old, @new) = history.Length > 0
             ? valuesOf(history, position.Index)
@@ -30,10 +36,11 @@ public static class EventRow
         return new Event(position, row.Number("time_ms"), row.Actor("actor"), row.Text("kind"), subject, old, @new, row.Text("cause"));
     });
 
-    /// <param name="history"><c>VERSION:SCOPE:KEY</c>.</param>
+    /// <summary>Extracts the variable from a history key.</summary>
+    /// <param name="history">A key of the form <c>VERSION:SCOPE:KEY</c>.</param>
     private static EventSubject SubjectOf(string history) => VarName.TryParse(history[(history.IndexOf(':') + 1)..], out var name)
         ? new EventSubject(name)
-        : throw new FormatException("its version has no variable's name");
+        : throw new FormatException("its history key has no variable name");
 
     private static CanonicalJson Begin(Event item, CanonicalJson scratch) => scratch.Clear()
         .Number("time_ms", item.TimeMs)

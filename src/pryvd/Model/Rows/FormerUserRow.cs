@@ -6,8 +6,8 @@ using Pryvd.Model.Users;
 namespace Pryvd.Model.Rows;
 
 /// <summary>
-/// A row of table former_users, under <c>COMPONENT/ORDINAL/EPOCH:INDEX/KEY</c>: those of an instance stand in the order in which they left. The one for all who are forgotten comes after them, under
-/// <c>COMPONENT/ORDINAL/~</c>.
+/// A row of table former_users, keyed by <c>COMPONENT/ORDINAL/EPOCH:INDEX/KEY</c>, so that an instance's tombstones sort in order
+/// of removal. The row that stands for all pruned tombstones sorts last, with the key <c>COMPONENT/ORDINAL/~</c>.
 /// </summary>
 public static class FormerUserRow
 {
@@ -15,16 +15,19 @@ public static class FormerUserRow
 
     public static string Position(Epoch epoch, LogIndex index) => string.Create(CultureInfo.InvariantCulture, $"{epoch.Value:D10}:{index.Value:D19}");
 
-    /// <summary>Whether a position, or an empty one for none, is before an entry. Indexes go on from one epoch to the next.</summary>
+    /// <summary>
+    /// Returns true if the position is empty or precedes the log entry. The epoch is ignored, because indexes continue across
+    /// epochs.
+    /// </summary>
     public static bool IsBefore(string position, LogIndex entry) => !(long.TryParse(position.AsSpan(position.IndexOf(':') + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var index) && index >= entry.Value);
 
     public static string Key(FormerUser user) => user.IsUnnamed ? PrefixOf(user.Instance) + Forgotten : $"{PrefixOf(user.Instance)}{user.Left}/{user.Key}";
 
-    /// <summary>What the key of a row says; null for one that names nobody.</summary>
+    /// <summary>Returns the instance and position in a row key, or null if the key names no user.</summary>
     public static (InstanceId Instance, string Left)? PlaceOf(string key) =>
         key.Split('/') is [var component, var ordinal, var left, _] && int.TryParse(ordinal, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? (new InstanceId(component, number), left) : null;
 
-    /// <summary>Before those of an instance, and nobody else's.</summary>
+    /// <summary>Returns the key prefix that only the tombstones of this instance have.</summary>
     public static string PrefixOf(InstanceId instance) => string.Create(CultureInfo.InvariantCulture, $"{instance.Component}/{instance.Ordinal}/");
 
     public static byte[] Write(FormerUser user) => new CanonicalJson()

@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table instance_statuses, under the instance.</summary>
+/// <summary>A row of table instance_statuses, keyed by instance.</summary>
 public static class InstanceStatusRow
 {
     public static byte[] Write(InstanceStatus item) => Fields(item)
@@ -10,7 +10,7 @@ public static class InstanceStatusRow
         .Number("changed", item.Changed.Value)
         .End();
 
-    /// <summary>What an event shows of a status.</summary>
+    /// <summary>Formats a status for an event.</summary>
     public static string Show(InstanceStatus item) => Fields(item).EndText();
 
     public static InstanceStatus Read(string key, string json) => RowReader.Read(key, json, row => new InstanceStatus(

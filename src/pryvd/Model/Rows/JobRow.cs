@@ -4,7 +4,7 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table jobs, under the job's number with leading zeros.</summary>
+/// <summary>A row of table jobs, keyed by the zero-padded job number.</summary>
 public static class JobRow
 {
     public static string Key(long id) => id.ToString("D10", CultureInfo.InvariantCulture);
@@ -22,7 +22,7 @@ public static class JobRow
         return (job.Work is { } work ? row.Object("work", Write(work)) : row).End();
     }
 
-    /// <summary>What an event shows of a job.</summary>
+    /// <summary>Formats a job for an event.</summary>
     public static string Show(Job job) => Public(job).EndText();
 
     public static Job Read(string key, string json) => RowReader.Read(key, json, row => new Job

@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table left_homes, under the instance.</summary>
+/// <summary>A row of table left_homes, keyed by instance.</summary>
 public static class LeftHomeRow
 {
     public static byte[] Write(LeftHome item) => new CanonicalJson()

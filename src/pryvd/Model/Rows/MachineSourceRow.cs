@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table machine_sources, under the source's name.</summary>
+/// <summary>A row of table machine_sources, keyed by source name.</summary>
 public static class MachineSourceRow
 {
     public static byte[] Write(MachineSource source) => new CanonicalJson()

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table node_history, under <c>NODE_ID:NUMBER</c>.</summary>
+/// <summary>A row of table node_history, keyed by <c>NODE_ID:NUMBER</c>.</summary>
 public static class NodeHistoryRow
 {
     public static string Key(NodeId node, long number) => string.Create(CultureInfo.InvariantCulture, $"{node.Value}:{number:D10}");

@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table nodes, under the node's id.</summary>
+/// <summary>A row of table nodes, keyed by node id.</summary>
 public static class NodeRow
 {
     public static byte[] Write(Node node) => WithWarnings(Public(node), node)
@@ -18,7 +18,7 @@ public static class NodeRow
         .Number("changed", node.Changed.Value)
         .End();
 
-    /// <summary>What an event shows of a node.</summary>
+    /// <summary>Formats a node for an event.</summary>
     public static string Show(Node node) => WithWarnings(Public(node), node).Tags("tags", node.EffectiveTags).EndText();
 
     public static Node Read(string key, string json) => RowReader.Read(key, json, row => new Node
@@ -46,7 +46,7 @@ public static class NodeRow
         Trouble = ReadTrouble(row.OptionalText("trouble"), row.OptionalText("trouble_text")),
     });
 
-    /// <summary>Null for none, and for what this version does not know.</summary>
+    /// <summary>Returns null if there is no condition, or if this version does not know its kind.</summary>
     public static NodeTrouble? ReadTrouble(string word, string text) =>
         Words.TryParseTrouble(word, out var kind) && kind != TroubleKind.None ? new NodeTrouble(kind, Clip.To(text, NodeTrouble.MaxText)) : null;
 
@@ -89,8 +89,15 @@ public static class NodeRow
     private static Certificate ReadCertificate(RowReader row) =>
         new(row.Text("serial"), row.Bytes("key_hash"), row.Bytes("der"), row.Number("not_after_ms"));
 
-    private static MemberId ReadMember(string text) =>
-        text.Length == 0 ? MemberId.None : MemberId.TryParse(text, out var member) ? member : throw new FormatException($"'{text}' is no member id");
+    private static MemberId ReadMember(string text)
+    {
+        if (text.Length == 0)
+        {
+            return MemberId.None;
+        }
+
+        return MemberId.TryParse(text, out var member) ? member : throw new FormatException($"'{text}' is not a valid member id");
+    }
 
     private static NodeRole ReadRole(string word) =>
         Words.TryParseRole(word, out var role) ? role : throw new FormatException($"'{word}' is no role");

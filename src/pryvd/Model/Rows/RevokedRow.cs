@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table revoked, under the certificate's serial number.</summary>
+/// <summary>A row of table revoked, keyed by the certificate's serial number.</summary>
 public static class RevokedRow
 {
     public static byte[] Write(RevokedCertificate revoked) => new CanonicalJson()

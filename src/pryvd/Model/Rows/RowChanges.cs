@@ -7,7 +7,7 @@ public sealed class RowChanges
 {
     private readonly List<RowChange> _changes = [];
 
-    /// <summary>For whoever writes a row's value: the bytes are copied from it.</summary>
+    /// <summary>A reusable writer for row values. Put copies the bytes from it.</summary>
     public CanonicalJson Scratch { get; } = new();
 
     public int Count => _changes.Count;
@@ -26,11 +26,11 @@ public sealed class RowChanges
     public void Clear() => _changes.Clear();
 }
 
-/// <summary>One row to be put or deleted.</summary>
-/// <param name="Key">In UTF-8.</param>
-/// <param name="Value">Canonical JSON; empty when the row is deleted.</param>
-/// <param name="IsNew">There is no row of this key; the store need not look for an old value.</param>
-/// <param name="Made">The event that the row holds, if it is one of table events.</param>
+/// <summary>One row to write or delete.</summary>
+/// <param name="Key">The key in UTF-8.</param>
+/// <param name="Value">Canonical JSON, or empty to delete the row.</param>
+/// <param name="IsNew">True if no row has this key, so the store need not look up an old value.</param>
+/// <param name="Made">For a row of table events, the event that it holds.</param>
 public readonly record struct RowChange(Table Table, byte[] Key, byte[] Value, bool IsNew, Event? Made = null)
 {
     public bool IsDeleted => Value.Length == 0;

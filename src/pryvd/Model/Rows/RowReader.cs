@@ -5,14 +5,16 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>Reads the fields of a stored row. Whatever is missing or of another kind is damage, and named.</summary>
+/// <summary>
+/// Reads the fields of a stored row. A missing field or a wrong type is reported as corruption, with the row's name.
+/// </summary>
 public readonly struct RowReader
 {
     private readonly JsonElement _row;
 
     private RowReader(JsonElement row) => _row = row;
 
-    /// <summary>Reads a record from its row; <paramref name="name"/> says which row when it is damaged.</summary>
+    /// <summary>Reads a record from its row. <paramref name="name"/> identifies the row in the error if it is corrupt.</summary>
     public static T Read<T>(string name, string json, Func<RowReader, T> read)
     {
         try
@@ -28,7 +30,7 @@ public readonly struct RowReader
 
     public string Text(string name) => _row.GetProperty(name).GetString() ?? throw new FormatException($"{name} is null");
 
-    /// <summary>Empty when there is no such field.</summary>
+    /// <summary>Returns an empty string if the field is absent.</summary>
     public string OptionalText(string name) => Has(name) ? Text(name) : "";
 
     public long Number(string name) => _row.GetProperty(name).GetInt64();
@@ -45,10 +47,10 @@ public readonly struct RowReader
 
     public ByteString Bytes(string name) => ByteString.FromBase64(Text(name));
 
-    /// <summary>Empty when there is no such field.</summary>
+    /// <summary>Returns no bytes if the field is absent.</summary>
     public ByteString OptionalBytes(string name) => ByteString.FromBase64(OptionalText(name));
 
-    /// <summary>The JSON text of the field as it was written, empty when there is none.</summary>
+    /// <summary>Returns the raw JSON of a field, or an empty string if it is absent.</summary>
     public string Json(string name) => _row.TryGetProperty(name, out var field) ? field.GetRawText() : "";
 
     public RowReader Object(string name) => new(_row.GetProperty(name));
@@ -71,7 +73,7 @@ public readonly struct RowReader
 
     public IReadOnlyList<long> Numbers(string name) => [.. _row.GetProperty(name).EnumerateArray().Select(number => number.GetInt64())];
 
-    /// <summary>By its word.</summary>
+    /// <summary>Parses an enum value from its stored name.</summary>
     public T Choice<T>(string name)
         where T : struct, Enum => ComponentWords.TryParse<T>(Text(name), out var value) ? value : throw new FormatException($"'{Text(name)}' is no {name}");
 
@@ -84,5 +86,5 @@ public readonly struct RowReader
     }
 }
 
-/// <summary>A stored row is not what this code ever writes.</summary>
+/// <summary>Thrown when a stored row has contents that this code never writes.</summary>
 public sealed class RowDamageException(string what) : Exception(what);

@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table specs: one that its component no longer has but some assignment still does.</summary>
+/// <summary>A row of table specs: an older spec of a component that some assignment still uses.</summary>
 public static class SpecRow
 {
     public static string Key(string component, long version) => string.Create(CultureInfo.InvariantCulture, $"{component}:{version}");

@@ -1,26 +1,26 @@
 namespace Pryvd.Model.Rows;
 
-/// <summary>A replicated table. All have rows of a text key and a JSON value.</summary>
-/// <param name="number">Its place in <see cref="Tables.All"/>.</param>
-/// <param name="name">On the disk and in the digest.</param>
+/// <summary>A replicated table. Every row has a text key and a JSON value.</summary>
+/// <param name="number">The table's index in <see cref="Tables.All"/>.</param>
+/// <param name="name">The name used on disk and in the digest.</param>
 public class Table(int number, string name)
 {
     public int Number => number;
 
     public string Name => name;
 
-    /// <summary>Adds rows from the disk to what memory holds; nothing of a table that is on the disk alone.</summary>
+    /// <summary>Adds rows from disk to the in-memory state. Does nothing for a disk-only table.</summary>
     public virtual ClusterState Load(ClusterState state, IEnumerable<KeyValuePair<string, string>> rows) => state;
 
     public override string ToString() => name;
 }
 
-/// <summary>A table whose rows are in memory as well.</summary>
-/// <param name="key">The row's key.</param>
-/// <param name="write">The row's value, in <see cref="CanonicalJson"/>.</param>
-/// <param name="read">From key and value.</param>
-/// <param name="put">Into memory.</param>
-/// <param name="remove">From memory.</param>
+/// <summary>A table whose rows are also kept in memory.</summary>
+/// <param name="key">Returns the row's key.</param>
+/// <param name="write">Returns the row's value as <see cref="CanonicalJson"/>.</param>
+/// <param name="read">Parses a row from its key and value.</param>
+/// <param name="put">Adds a row to the in-memory state.</param>
+/// <param name="remove">Removes a row from the in-memory state.</param>
 public sealed class Table<T>(
     int number, string name, Func<T, string> key, Func<T, byte[]> write, Func<string, string, T> read, Func<ClusterState, T, ClusterState> put, Func<ClusterState, T, ClusterState> remove)
     : Table(number, name)

@@ -5,7 +5,7 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>The replicated tables: their names, the keys of their rows, and where memory has them.</summary>
+/// <summary>The replicated tables: their names, their row keys, and their location in the in-memory state.</summary>
 public static class Tables
 {
     private static readonly List<Table> Known = [];
@@ -20,7 +20,10 @@ public static class Tables
 
     public static readonly Table NodeHistory = OnDisk("node_history");
 
-    /// <summary>In memory too, and most of what is there: written and read in ways of its own (<see cref="VarRow"/>).</summary>
+    /// <summary>
+    /// Variables are also in memory and make up most of the state, so they have their own reader and writer
+    /// (<see cref="VarRow"/>).
+    /// </summary>
     public static readonly Table Vars = OnDisk("vars");
 
     public static readonly Table VarHistory = OnDisk("var_history");
@@ -56,7 +59,7 @@ public static class Tables
 
     public static readonly Table Specs = OnDisk("specs");
 
-    /// <summary>In memory too, each with its spec, which another row has.</summary>
+    /// <summary>Assignments are also in memory, but are loaded separately because each needs its spec from another row.</summary>
     public static readonly Table Assignments = OnDisk("assignments");
 
     public static readonly Table<InstanceStatus> InstanceStatuses = Held(
@@ -113,7 +116,7 @@ public static class Tables
         (state, told) => state with { Told = state.Told.SetItem(told.Receiver, told) },
         (state, told) => state with { Told = state.Told.Remove(told.Receiver) });
 
-    /// <summary>In the order in which they are written, and made in a new database.</summary>
+    /// <summary>All tables, in the order in which they are written and are created in a new database.</summary>
     public static IReadOnlyList<Table> All => Known;
 
     private static Table OnDisk(string name) => Add(new Table(Known.Count, name));

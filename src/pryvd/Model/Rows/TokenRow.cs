@@ -1,6 +1,6 @@
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table tokens, under the token's id.</summary>
+/// <summary>A row of table tokens, keyed by token id.</summary>
 public static class TokenRow
 {
     public static byte[] Write(Token token) => new CanonicalJson()
@@ -16,7 +16,7 @@ public static class TokenRow
         .Bytes("used_key_hash", token.UsedKeyHash)
         .End();
 
-    /// <summary>What an event shows of a token.</summary>
+    /// <summary>Formats a token for an event.</summary>
     public static string Show(Token token, long nowMs) => new CanonicalJson()
         .Text("id", token.Id)
         .Text("role", token.Role.Word())

@@ -3,7 +3,7 @@ using Pryvd.Model.Receivers;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table told, under the receiver's name.</summary>
+/// <summary>A row of table told, which holds the notification state, keyed by receiver name.</summary>
 public static class ToldRow
 {
     public static byte[] Write(Told told) => new CanonicalJson()

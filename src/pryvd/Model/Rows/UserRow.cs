@@ -2,10 +2,12 @@ using Pryvd.Model.Users;
 
 namespace Pryvd.Model.Rows;
 
-/// <summary>A row of table users, under <c>COMPONENT/KEY</c>. There are many, so it leaves out the name where that is the key.</summary>
+/// <summary>
+/// A row of table users, keyed by <c>COMPONENT/KEY</c>. There are many rows, so the name is omitted if it equals the key.
+/// </summary>
 public static class UserRow
 {
-    /// <summary>After every key of a component, or of a prefix: no character has these bytes.</summary>
+    /// <summary>The upper bound for a prefix scan. It sorts after every character that a key can contain.</summary>
     public const string End = "\U0010ffff";
 
     public static string Key(string component, string key) => $"{component}/{key}";

@@ -1,23 +1,23 @@
 namespace Pryvd.Model.Rows;
 
 /// <summary>
-/// A row of table vars, under <c>SCOPE:KEY</c>, and the same bytes in var_history, under <c>VERSION:SCOPE:KEY</c>. The variable's name stands in the
-/// row's key alone, and nothing is written of what a variable is not: a secret, or deleted.
+/// A row of table vars, keyed by <c>SCOPE:KEY</c>. The same bytes are stored in var_history, keyed by <c>VERSION:SCOPE:KEY</c>.
+/// The variable's name is only in the key, and the fields for secret and deleted variables are omitted unless they apply.
 /// </summary>
 public static class VarRow
 {
-    /// <summary>What <see cref="VarName.ToString"/> says.</summary>
+    /// <summary>Returns the same text as <see cref="VarName.ToString"/>, without allocating.</summary>
     public static ReadOnlySpan<char> Key(VarName name, Span<char> room) =>
         RowKey.Write(room, $"{name.Scope.Prefix}{name.Scope.Name}:{name.Key}");
 
     /// <summary>
-    /// The version stands first, so that variables which change about as often have their newest rows side by side in the index: by name, each
-    /// write touched a page of its own there, a quarter of all that was written.
+    /// The version comes first, so that the newest rows of variables with similar change rates are adjacent in the index. With
+    /// the name first, each write touched a separate index page, which made up a quarter of all writes.
     /// </summary>
     public static ReadOnlySpan<char> HistoryKey(VarName name, long version, Span<char> room) =>
         RowKey.Write(room, $"{version}:{name.Scope.Prefix}{name.Scope.Name}:{name.Key}");
 
-    /// <summary>The bytes hold until the scratch is used again.</summary>
+    /// <summary>The returned bytes are valid until the scratch writer is reused.</summary>
     public static ReadOnlySpan<byte> Write(ExtraVar item, CanonicalJson scratch) => scratch.Clear()
         .Json("deleted", item.Deleted ? "true" : "")
         .OptionalBytes("sealed", item.Sealed)
@@ -29,8 +29,7 @@ public static class VarRow
         .Actor("actor", item.Actor)
         .Close();
 
-    /// <param name="key">Of var_history; rows of vars are read by <see cref="VarRowReader"/>.</param>
-    /// <param name="json">The row.</param>
+    /// <summary>Parses a row of var_history. Rows of vars are read by <see cref="VarRowReader"/>.</summary>
     public static ExtraVar ReadVersion(string key, string json) => RowReader.Read(key, json, row => new ExtraVar
     {
         Name = VarName.TryParse(key[(key.IndexOf(':') + 1)..], out var name) ? name : throw new FormatException("its key names no variable"),

@@ -6,8 +6,8 @@ using Pryv.Consensus;
 namespace Pryvd.Model.Rows;
 
 /// <summary>
-/// Reads many rows of table vars, field by field in the order in which <see cref="VarRow"/> writes them. A document of
-/// each would take most of a start; scopes and actors that repeat are held once.
+/// Reads many rows of table vars quickly, field by field in the order that <see cref="VarRow"/> writes. Building a JSON document
+/// for each row would dominate startup time. Repeated scopes and actors are shared.
 /// </summary>
 public sealed class VarRowReader
 {
@@ -15,7 +15,8 @@ public sealed class VarRowReader
     private VarScope _scope;
     private Actor _actor = new("", -1, 0);
 
-    /// <exception cref="RowDamageException">It does not hold what was written there.</exception>
+    /// <summary>Parses one row.</summary>
+    /// <exception cref="RowDamageException">The row is corrupt.</exception>
     public ExtraVar Read(ReadOnlySpan<byte> key, ReadOnlySpan<byte> row)
     {
         try
@@ -45,7 +46,7 @@ public sealed class VarRowReader
             Actor = ReadActor(ref reader),
         };
         Take(ref reader, JsonTokenType.EndObject);
-        return reader.Read() ? throw new FormatException("more follows its end") : item;
+        return reader.Read() ? throw new FormatException("unexpected data after the end of the row") : item;
     }
 
     private VarName ReadName(ReadOnlySpan<byte> key)
@@ -61,7 +62,7 @@ public sealed class VarRowReader
         return new VarName(_scope, Encoding.UTF8.GetString(key[(colon + 1)..]));
     }
 
-    /// <summary>The JSON as it was written.</summary>
+    /// <summary>Returns the raw JSON of the current value.</summary>
     private static Utf8Text ReadValue(ref Utf8JsonReader reader, ReadOnlySpan<byte> row)
     {
         var start = (int)reader.TokenStartIndex;
@@ -69,7 +70,9 @@ public sealed class VarRowReader
         return new Utf8Text(row[start..(int)reader.BytesConsumed].ToArray());
     }
 
-    /// <summary>Goes to the value of a field that is not always written; false, and nothing is read, when another one comes.</summary>
+    /// <summary>
+    /// Advances to the value of an optional field. If another field comes next, returns false and leaves the reader unchanged.
+    /// </summary>
     private static bool TryTake(ref Utf8JsonReader reader, ReadOnlySpan<byte> name)
     {
         var before = reader;
@@ -100,7 +103,7 @@ public sealed class VarRowReader
         Take(ref reader, JsonTokenType.PropertyName);
         if (!reader.ValueTextEquals(name))
         {
-            throw new FormatException($"{Encoding.UTF8.GetString(name)} is not where it was written");
+            throw new FormatException($"expected the field {Encoding.UTF8.GetString(name)}");
         }
 
         reader.Read();
@@ -111,7 +114,7 @@ public sealed class VarRowReader
     {
         if (!reader.Read() || reader.TokenType != expected)
         {
-            throw new FormatException($"there is no {expected} where one was written");
+            throw new FormatException($"expected {expected}");
         }
     }
 }

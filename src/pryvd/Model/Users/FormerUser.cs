@@ -2,15 +2,19 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Users;
 
-/// <summary>Somebody who was removed from an instance, or moved away. Copies of its data may still have theirs, and one of them may become its data again.</summary>
-/// <param name="Key">Of the <see cref="UserName"/>.</param>
-/// <param name="Name">Its text, which the hook gets.</param>
-/// <param name="Left">Where in the log that was; it sorts as text.</param>
-/// <param name="TimeMs">The same in the cluster's time.</param>
-/// <param name="IsDue">Whether the data was still there then: the instance did not run, so that its component could not delete it, or had a copy to read from.</param>
+/// <summary>
+/// Records that a user was removed from an instance or moved away. Copies of the instance's data may still contain the user's
+/// data, and such a copy may be restored.
+/// </summary>
+/// <param name="Key">The key of the <see cref="UserName"/>.</param>
+/// <param name="Name">The user's name, which is passed to the hook.</param>
+/// <param name="Left">Log position of the removal, in a form that sorts as text.</param>
+/// <param name="TimeMs">Cluster time of the removal.</param>
+/// <param name="IsDue">Whether the data still existed at that time: the instance was not running, so its component could not
+/// delete it, or it had a read replica.</param>
 public sealed record FormerUser(InstanceId Instance, string Key, string Name, string Left, long TimeMs, bool IsDue)
 {
-    /// <summary>In place of all who left an instance so long ago that the cluster has forgotten them.</summary>
+    /// <summary>Creates the placeholder for all users of an instance whose tombstones have been pruned.</summary>
     public static FormerUser Unnamed(InstanceId instance, string left, long beforeMs) => new(instance, "", "people whom the cluster does not remember any more", left, beforeMs, IsDue: true);
 
     public bool IsUnnamed => Key.Length == 0;

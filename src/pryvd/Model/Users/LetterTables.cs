@@ -1,9 +1,12 @@
 namespace Pryvd.Model.Users;
 
-/// <summary>What <see cref="Letters"/> needs of the Unicode Character Database (version 14), for the letters of the first plane that have no capital.</summary>
+/// <summary>
+/// The data that <see cref="Letters"/> needs from the Unicode Character Database (version 14), for the non-uppercase letters of
+/// the Basic Multilingual Plane.
+/// </summary>
 internal static class LetterTables
 {
-    /// <summary>Each letter that is written as one character, with the two that it stands for.</summary>
+    /// <summary>Triples of a precomposed letter and the two characters of its decomposition.</summary>
     public const string Composed =
         "\u00e0\u0061\u0300\u00e1\u0061\u0301\u00e2\u0061\u0302\u00e3\u0061\u0303\u00e4\u0061\u0308\u00e5\u0061\u030a\u00e7\u0063\u0327\u00e8\u0065\u0300\u00e9\u0065\u0301" +
         "\u00ea\u0065\u0302\u00eb\u0065\u0308\u00ec\u0069\u0300\u00ed\u0069\u0301\u00ee\u0069\u0302\u00ef\u0069\u0308\u00f1\u006e\u0303\u00f2\u006f\u0300\u00f3\u006f\u0301" +
@@ -63,7 +66,7 @@ internal static class LetterTables
         "\u30d9\u30d8\u3099\u30da\u30d8\u309a\u30dc\u30db\u3099\u30dd\u30db\u309a\u30f4\u30a6\u3099\u30f7\u30ef\u3099\u30f8\u30f0\u3099\u30f9\u30f1\u3099\u30fa\u30f2\u3099" +
         "\u30fe\u30fd\u3099";
 
-    /// <summary>The same for letters whose normal form is the two.</summary>
+    /// <summary>Triples of a letter and its decomposition, for letters whose normal form is the decomposed one.</summary>
     public const string Split =
         "\u0344\u0308\u0301\u0958\u0915\u093c\u0959\u0916\u093c\u095a\u0917\u093c\u095b\u091c\u093c\u095c\u0921\u093c\u095d\u0922\u093c\u095e\u092b\u093c\u095f\u092f\u093c" +
         "\u09dc\u09a1\u09bc\u09dd\u09a2\u09bc\u09df\u09af\u09bc\u0a33\u0a32\u0a3c\u0a36\u0a38\u0a3c\u0a59\u0a16\u0a3c\u0a5a\u0a17\u0a3c\u0a5b\u0a1c\u0a3c\u0a5e\u0a2b\u0a3c" +
@@ -71,7 +74,10 @@ internal static class LetterTables
         "\u0f75\u0f71\u0f74\u0f76\u0fb2\u0f80\u0f78\u0fb3\u0f80\u0f81\u0f71\u0f80\u0f93\u0f92\u0fb7\u0f9d\u0f9c\u0fb7\u0fa2\u0fa1\u0fb7\u0fa7\u0fa6\u0fb7\u0fac\u0fab\u0fb7" +
         "\u0fb9\u0f90\u0fb5";
 
-    /// <summary>First and last mark of a run, and its combining class: the order in which marks of one letter are written.</summary>
+    /// <summary>
+    /// Triples of the first and last mark of a range and their combining class, which determines the order of the marks on a
+    /// letter.
+    /// </summary>
     public const string Classes =
         "\u0300\u0314\u00e6\u0315\u0315\u00e8\u0316\u0319\u00dc\u031a\u031a\u00e8\u031b\u031b\u00d8\u031c\u0320\u00dc\u0321\u0322\u00ca\u0323\u0326\u00dc\u0327\u0328\u00ca" +
         "\u0329\u0333\u00dc\u0334\u0338\u0001\u0339\u033c\u00dc\u033d\u0344\u00e6\u0345\u0345\u00f0\u0346\u0346\u00e6\u0347\u0349\u00dc\u034a\u034c\u00e6\u034d\u034e\u00dc" +
@@ -107,7 +113,10 @@ internal static class LetterTables
         "\ua92b\ua92d\u00dc\ua953\ua953\u0009\ua9b3\ua9b3\u0007\ua9c0\ua9c0\u0009\uaab0\uaab0\u00e6\uaab2\uaab3\u00e6\uaab4\uaab4\u00dc\uaab7\uaab8\u00e6\uaabe\uaabf\u00e6" +
         "\uaac1\uaac1\u00e6\uaaf6\uaaf6\u0009\uabed\uabed\u0009\ufb1e\ufb1e\u001a\ufe20\ufe26\u00e6\ufe27\ufe2d\u00dc\ufe2e\ufe2f\u00e6";
 
-    /// <summary>First and last of each run of letters and marks that cannot be seen, or that are another form of others.</summary>
+    /// <summary>
+    /// Pairs of the first and last character of each range of letters and marks that are invisible or are variant forms of
+    /// others.
+    /// </summary>
     public const string Refused =
         "\u00aa\u00aa\u00b5\u00b5\u00ba\u00ba\u0133\u0133\u0140\u0140\u0149\u0149\u017f\u017f\u01c6\u01c6\u01c9\u01c9\u01cc\u01cc\u01f3\u01f3\u02b0\u02b8\u02e0\u02e4\u0340\u0341" +
         "\u0343\u0343\u034f\u034f\u0374\u0374\u037a\u037a\u03d0\u03d1\u03d5\u03d6\u03f0\u03f2\u03f5\u03f5\u0587\u0587\u0675\u0678\u0edc\u0edd\u0f77\u0f77\u0f79\u0f79\u10fc\u10fc" +

@@ -4,8 +4,8 @@ using System.Text;
 namespace Pryvd.Model.Users;
 
 /// <summary>
-/// One way to write what people and their keyboards write in several: lower case, and letters with their marks in Unicode's form NFC. The framework
-/// has that form only together with ICU, which nodes do not need otherwise.
+/// Normalizes names that can be typed in several ways to lower case and Unicode form NFC. The framework provides NFC only with
+/// ICU, which nodes do not otherwise need.
 /// </summary>
 internal static class Letters
 {
@@ -15,12 +15,12 @@ internal static class Letters
 
     private static readonly Dictionary<(char, char), char> Wholes = Triples(LetterTables.Composed).ToDictionary(item => (item.Letter, item.Mark), item => item.Whole);
 
-    /// <summary>First and last of each run, and what holds for it.</summary>
+    /// <summary>Character ranges with their combining class.</summary>
     private static readonly (char First, char Last, char Class)[] Classes = [.. Triples(LetterTables.Classes)];
 
     private static readonly (char First, char Last)[] Refused = [.. LetterTables.Refused.Chunk(2).Select(run => (run[0], run[1]))];
 
-    /// <summary>The text in its normal form. What no name can have stays in it.</summary>
+    /// <summary>Returns the text in normal form. Characters that are not allowed in names are left in place.</summary>
     public static string Form(string text)
     {
         if (Ascii.IsValid(text))
@@ -43,7 +43,7 @@ internal static class Letters
         return Join(parts);
     }
 
-    /// <summary>Whether it is a small letter, a mark or a digit that is seen, in its normal form.</summary>
+    /// <summary>Returns true for a visible lower-case or caseless letter, mark or digit in its normal form.</summary>
     public static bool IsOne(Rune rune)
     {
         if (rune.IsAscii)
@@ -51,7 +51,7 @@ internal static class Letters
             return Rune.IsDigit(rune) || rune.Value is >= 'a' and <= 'z';
         }
 
-        // Of the other planes only Chinese characters are in use, the last ones of the second plane being other forms.
+        // Outside the basic plane only CJK ideographs are allowed, except the compatibility forms at the end of plane 2.
         return rune.IsBmp
             ? Rune.GetUnicodeCategory(rune) is UnicodeCategory.LowercaseLetter or UnicodeCategory.OtherLetter or UnicodeCategory.ModifierLetter
                 or UnicodeCategory.NonSpacingMark or UnicodeCategory.SpacingCombiningMark or UnicodeCategory.DecimalDigitNumber
@@ -74,7 +74,7 @@ internal static class Letters
         }
     }
 
-    /// <summary>Marks on different sides of a letter may be typed in any order.</summary>
+    /// <summary>Sorts marks by combining class, because marks on different sides of a letter may be typed in any order.</summary>
     private static void Order(List<char> parts)
     {
         for (var i = 1; i < parts.Count; i++)

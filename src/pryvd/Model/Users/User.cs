@@ -4,18 +4,23 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Model.Users;
 
-/// <summary>In which instance of a component the data of a user is. There may be a million, so they are on the disk alone.</summary>
-/// <param name="Key">Of the <see cref="UserName"/>.</param>
-/// <param name="Name">Its text.</param>
+/// <summary>
+/// Records which instance of a component has a user's data. There may be a million users, so these records are only on disk.
+/// </summary>
+/// <param name="Key">The key of the <see cref="UserName"/>.</param>
+/// <param name="Name">The text of the user's name.</param>
 /// <param name="Home">Ordinal of the instance.</param>
-/// <param name="Changed">Index of the command that changed it last.</param>
+/// <param name="Changed">Index of the command that last changed the record.</param>
 public sealed record User(string Component, string Key, string Name, int Home, LogIndex Changed)
 {
     public InstanceId Instance => new(Component, Home);
 
-    /// <summary>Where in the log the name was given to this person, as <see cref="FormerUser.Left"/>. Whoever had it before is somebody else.</summary>
+    /// <summary>
+    /// Log position at which the name was given to this user, in the format of <see cref="FormerUser.Left"/>. An earlier user
+    /// with the same name is a different user.
+    /// </summary>
     public string Given => GivenAt ?? FormerUserRow.Position(Epoch.First, Changed);
 
-    /// <summary>The same where that was not the entry <see cref="Changed"/> of the first epoch; else null.</summary>
+    /// <summary>The creation position, or null if it is entry <see cref="Changed"/> of the first epoch.</summary>
     public string? GivenAt { get; init; }
 }

@@ -3,21 +3,23 @@ using Pryvd.Model.Rows;
 
 namespace Pryvd.Model.Users;
 
-/// <summary>What an event says of users: their names, and the instance that has them from then on, or had them.</summary>
+/// <summary>
+/// The payload of an event about users: their names, and the instance that now has them or previously had them.
+/// </summary>
 public static class UserEvent
 {
     public const string Subject = "user/";
 
-    /// <summary>The names of one event. The value of an event is cut when it is longer than 4,096 characters.</summary>
+    /// <summary>Maximum total length of the names in one event. Event values are truncated beyond 4,096 characters.</summary>
     private const int MaxCharacters = 3_500;
 
-    /// <summary>As events and jobs name one user.</summary>
+    /// <summary>Returns the subject by which events and jobs refer to a user.</summary>
     public static string SubjectOf(string component, string key) => $"{Subject}{component}/{key}";
 
-    /// <summary>As jobs name what an instance has of a user who does not live there.</summary>
+    /// <summary>Returns the subject by which jobs refer to a user's data on an instance that is not the user's home.</summary>
     public static string CopyOf(InstanceId instance, string key) => $"{Subject}{instance}/{key}";
 
-    /// <summary>The user of one of these subjects.</summary>
+    /// <summary>Extracts the user's key from either kind of subject.</summary>
     public static string KeyOf(string subject) => subject[(subject.LastIndexOf('/') + 1)..];
 
     public static string Write(InstanceId instance, IEnumerable<string> names) =>
@@ -26,7 +28,7 @@ public static class UserEvent
     public static (InstanceId Instance, IReadOnlyList<string> Names) Read(string json) =>
         RowReader.Read("event", json, row => (row.Instance(), row.Texts("users")));
 
-    /// <summary>The names in as many parts as they take events.</summary>
+    /// <summary>Splits names into batches that each fit into one event.</summary>
     public static IEnumerable<IReadOnlyList<string>> Fitting(IReadOnlyList<string> names)
     {
         var some = new List<string>();

@@ -5,7 +5,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Model.Users;
 
-/// <summary>All copies of users' data, by user: each look-up of a user asks for those that there are. Immutable.</summary>
+/// <summary>
+/// An immutable table of all read replicas of users' data. It is indexed by user, because every user lookup also needs that
+/// user's replicas.
+/// </summary>
 public sealed record UserReplicaTable
 {
     public static readonly UserReplicaTable Empty = new();
@@ -15,7 +18,7 @@ public sealed record UserReplicaTable
 
     public int Count { get; private init; }
 
-    /// <summary>In the order of their ids.</summary>
+    /// <summary>All replicas, sorted by id.</summary>
     public IEnumerable<UserReplica> All => ByUser.Values.SelectMany(replicas => replicas).OrderBy(replica => replica.Id, StringComparer.Ordinal);
 
     public ImmutableList<UserReplica> Of(string component, string key) => ByUser.GetValueOrDefault((component, key), []);
@@ -34,15 +37,15 @@ public sealed record UserReplicaTable
     }
 }
 
-/// <summary>An instance that keeps a copy of a user's data to read from (S4).</summary>
-/// <param name="Key">Of the user.</param>
+/// <summary>A read replica of a user's data on another instance (S4).</summary>
+/// <param name="Key">The user's key.</param>
 /// <param name="Name">The user's name.</param>
-/// <param name="To">Ordinal of the instance.</param>
-/// <param name="Part">What of the data, as the component names it; empty for all.</param>
+/// <param name="To">Ordinal of the instance that has the replica.</param>
+/// <param name="Part">The replicated subset of the data, in the component's own terms, or empty for all of it.</param>
 public sealed record UserReplica(string Component, string Key, string Name, int To, string Part, LogIndex Changed)
 {
     public InstanceId Instance => new(Component, To);
 
-    /// <summary>Names it in one piece.</summary>
+    /// <summary>A unique id of the form COMPONENT/KEY/ORDINAL.</summary>
     public string Id => string.Create(CultureInfo.InvariantCulture, $"{Component}/{Key}/{To}");
 }

@@ -4,27 +4,32 @@ using Pryvd.Model.Receivers;
 
 namespace Pryvd.Notify.Sending;
 
-/// <summary>What the other side said to a message.</summary>
-/// <param name="IsDone">It took the message.</param>
-/// <param name="Text">One line, for people.</param>
+/// <summary>The result of sending a message to a receiver.</summary>
+/// <param name="IsDone">True if the receiver accepted the message.</param>
+/// <param name="Text">A one-line description for operators.</param>
 internal sealed record Answer(bool IsDone, string Text)
 {
     private const int MostCharacters = 250;
 
-    /// <summary>Shorter ones are in many texts.</summary>
+    /// <summary>Shorter secrets are not masked, because they would match too much ordinary text.</summary>
     private const int LeastSecret = 4;
 
-    /// <summary>Why there was none. Linux calls a name server that does not answer a resource that is unavailable.</summary>
+    /// <summary>
+    /// Describes a failure to reach the receiver. DNS errors get their own text, because Linux reports an unresponsive name
+    /// server as an unavailable resource.
+    /// </summary>
     public static string Why(Exception failure, string host) =>
-        failure.GetBaseException() is SocketException { SocketErrorCode: SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData } ? $"the name {host} cannot be looked up" : failure.Message;
+        failure.GetBaseException() is SocketException { SocketErrorCode: SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData } ? $"the host name {host} cannot be resolved" : failure.Message;
 
-    /// <summary>As it may be shown: some servers repeat in their answers what they were sent.</summary>
+    /// <summary>
+    /// Masks the receiver's secrets and shortens the text for display, because some servers echo the request in their response.
+    /// </summary>
     public Answer For(ReceiverSetting setting)
     {
         var text = string.Join(' ', Text.Split((char[])['\r', '\n', '\t'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries));
         var url = Uri.TryCreate(setting.To, UriKind.Absolute, out var uri) && setting.Form != ReceiverForm.Command ? uri : null;
 
-        // A header is known without its first word, too, which is often 'Bearer'.
+        // Header values are also masked without their first word, which is often 'Bearer'.
         string[] secrets = [setting.Password, url?.PathAndQuery ?? "", url?.AbsolutePath ?? "", url?.UserInfo ?? "", .. setting.Headers.Values, .. setting.Headers.Values.Select(value => value[(value.IndexOf(' ', StringComparison.Ordinal) + 1)..])];
         foreach (var secret in secrets.Where(secret => secret.Length >= LeastSecret).OrderByDescending(secret => secret.Length))
         {

@@ -14,19 +14,20 @@ internal static class Mail
 {
     private const int Usual = 25;
 
-    /// <summary>The port on which TLS begins at once.</summary>
+    /// <summary>The port on which TLS starts immediately, without STARTTLS.</summary>
     private const int Encrypted = 465;
 
-    /// <param name="setting">To whom, and over which server.</param>
+    /// <summary>Sends one mail.</summary>
+    /// <param name="setting">The recipients and the mail server.</param>
     /// <param name="letter">The message.</param>
-    /// <param name="node">Who sends it, where the setting does not say.</param>
-    /// <param name="cancel">Gives up.</param>
+    /// <param name="node">The node name, used in the sender address if the setting gives none.</param>
+    /// <param name="cancel">Cancels the delivery.</param>
     public static async Task<Answer> SendAsync(ReceiverSetting setting, Letter letter, string node, CancellationToken cancel)
     {
         var server = HostAndPort.Parse(setting.Server.Length > 0 ? setting.Server : "localhost", Usual);
         if (server is null)
         {
-            return new Answer(false, $"'{setting.Server}' is no server; write HOST or HOST:PORT");
+            return new Answer(false, $"'{setting.Server}' is not a valid server; use HOST or HOST:PORT");
         }
 
         try
@@ -35,7 +36,7 @@ internal static class Mail
             using var client = new TolerantSmtpClient { CheckCertificateRevocation = false };
             if (IsHere(server.Host) || security == SecureSocketOptions.StartTlsWhenAvailable)
             {
-                // Mail servers make their certificates themselves, and TLS that is not demanded keeps nobody out who could answer in their place.
+                // Mail servers often have self-signed certificates, and opportunistic TLS cannot stop an impersonator anyway.
                 client.ServerCertificateValidationCallback = (_, _, _, _) => true;
             }
 
@@ -52,7 +53,7 @@ internal static class Mail
                 return new Answer(true, $"{server} rejected {string.Join("; ", client.Rejections)}. The other recipients got the mail");
             }
 
-            return new Answer(true, $"{server} took the mail: {said}");
+            return new Answer(true, $"{server} accepted the mail: {said}");
         }
         catch (Exception failure) when (failure is ProtocolException or CommandException or AuthenticationException or System.Security.Authentication.AuthenticationException or IOException or SocketException or SslHandshakeException or NotSupportedException or ParseException or ServiceNotConnectedException)
         {
@@ -60,7 +61,9 @@ internal static class Mail
         }
     }
 
-    /// <summary>A password crosses no network in the clear. The mail server of this machine needs no TLS, and has no certificate for localhost.</summary>
+    /// <summary>
+    /// A password never crosses the network unencrypted. A local mail server needs no TLS, and has no certificate for localhost.
+    /// </summary>
     private static SecureSocketOptions SecurityOf(ReceiverSetting setting, HostAndPort server) => (setting.User.Length > 0, IsHere(server.Host)) switch
     {
         _ when server.Port == Encrypted => SecureSocketOptions.SslOnConnect,
@@ -75,9 +78,15 @@ internal static class Mail
     {
         var message = new MimeMessage { Subject = letter.Title, Body = new TextPart("plain") { Text = letter.Text } };
         message.To.AddRange(InternetAddressList.Parse(setting.To));
-        message.From.Add(MailboxAddress.Parse(setting.From.Length > 0 ? setting.From : setting.User.Contains('@', StringComparison.Ordinal) ? setting.User : $"pryvd@{node}"));
+        var from = setting.From;
+        if (from.Length == 0)
+        {
+            from = setting.User.Contains('@', StringComparison.Ordinal) ? setting.User : $"pryvd@{node}";
+        }
 
-        // Nobody's absence is answered to a machine.
+        message.From.Add(MailboxAddress.Parse(from));
+
+        // This header suppresses out-of-office replies.
         message.Headers.Add(HeaderId.AutoSubmitted, "auto-generated");
         if (letter.IsUrgent)
         {

@@ -14,17 +14,22 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Notify.Sending;
 
-/// <summary>The leader's messages to people (V7). It looks at what status says, and each receiver is told in its own turn, so that a slow one holds up no other.</summary>
+/// <summary>
+/// Sends the leader's notifications (V7). It polls the notices that the status command shows, and delivers to each receiver
+/// independently, so that a slow one delays no other.
+/// </summary>
 internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCalls leader, RunCommand run)
 {
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(1);
 
-    /// <summary>In a large cluster a look takes longer, and comes more seldom: this much more time is left to others.</summary>
+    /// <summary>
+    /// The wait between scans is at least this many times the duration of a scan, so a large cluster is scanned less often.
+    /// </summary>
     private const int Rest = 50;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    /// <summary>How often a dead man's switch is called, and Alertmanager is told what is so.</summary>
+    /// <summary>How often a dead man's switch is called and the current alerts are sent to Alertmanager.</summary>
     private static readonly TimeSpan Repeats = TimeSpan.FromMinutes(1);
 
     private readonly long _started = host.Clock.GetTimestamp();
@@ -34,7 +39,7 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
     private Term _term;
     private TimeSpan _looked;
 
-    /// <summary>On a clock that is never set.</summary>
+    /// <summary>Monotonic time since the start.</summary>
     private TimeSpan Passed => host.Clock.GetElapsedTime(_started);
 
     /// <summary>Runs until the session ends.</summary>
@@ -50,7 +55,9 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
         }
     }
 
-    /// <summary>What keeps people from hearing of the cluster does not keep it from working, and one receiver not from the next. It is tried again.</summary>
+    /// <summary>
+    /// Contains a failure, so that it stops neither the cluster nor the other receivers. The work is retried in the next round.
+    /// </summary>
     private async Task TryAsync(Func<Task> action)
     {
         try
@@ -59,11 +66,11 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
         }
         catch (Exception failure) when (failure is RpcException or NotLeaderException or Identity.IdentityException or Store.StoreException or TimeoutException)
         {
-            host.Logger.LogDebug("Messages wait: {Reason}", failure.Message);
+            host.Logger.LogDebug("Notifications are delayed: {Reason}", failure.Message);
         }
         catch (Exception failure) when (!session.Ended.IsCompleted)
         {
-            session.Faults.Note("messages to people", failure);
+            session.Faults.Note("sending notifications", failure);
         }
     }
 
@@ -71,7 +78,7 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
     {
         if (!session.Leads)
         {
-            // Whatever was sent and not recorded, the next leader tells again.
+            // The next leader resends anything that was sent but not recorded.
             _lines.Clear();
             return;
         }
@@ -82,7 +89,8 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
             _lines.Clear();
         }
 
-        // Before anything that may fail, or the next round would begin at once because of the same answer.
+        // Handle finished deliveries before anything that may fail. Otherwise the same completed task would start the next round
+        // immediately.
         foreach (var line in _lines.Values)
         {
             Hear(line);
@@ -122,7 +130,10 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
         }
     }
 
-    /// <summary>A new version of the setting is another address, perhaps, and no other receiver. One that cannot be read is tried again, as one that does not answer.</summary>
+    /// <summary>
+    /// Returns the session of a receiver. A new version of the setting may change the address but keeps the notification state.
+    /// An unreadable setting is retried like an unreachable receiver.
+    /// </summary>
     private async Task<Line> LineOfAsync(ClusterState state, ExtraVar item)
     {
         var name = NameOf(item);
@@ -136,7 +147,7 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
         var telling = known?.Telling ?? new Telling(state.Told.GetValueOrDefault(name) ?? Told.Nothing(name));
         if ((known is not null && known.Version != item.Version) || (setting is not null && telling.Now.IsUnread))
         {
-            // What was wrong with the former setting says nothing of this one.
+            // An error of the previous setting does not apply to the new one.
             telling.Answered();
         }
 
@@ -159,7 +170,7 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
         var (answer, letter) = sending.Result;
         if (!answer.IsDone)
         {
-            host.Logger.LogWarning("A message to {Receiver} was not delivered and is tried again: {Reason}", line.Name, answer.Text);
+            host.Logger.LogWarning("A notification to {Receiver} was not delivered and will be retried: {Reason}", line.Name, answer.Text);
             line.Telling.Failed(answer.Text, Passed);
         }
         else if (letter is null)
@@ -168,7 +179,7 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
         }
         else
         {
-            host.Logger.LogInformation("{Receiver} was told: {Title}", line.Name, letter.Title);
+            host.Logger.LogInformation("Notified {Receiver}: {Title}", line.Name, letter.Title);
             line.Telling.Sent(letter, session.Time.NowMs);
         }
     }
@@ -183,7 +194,8 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
         }
         else if (line.Telling.MayTry(now) && (line.RepeatedAt is null || now - line.RepeatedAt >= Repeats))
         {
-            // Where nothing is to be told, it is still asked whether it can be reached again. Alertmanager has silences of its own, and would take for over what it does not hear of.
+            // After an error, Alertmanager is called even without alerts, to see whether it is reachable again. Silences do not
+            // apply to it: it has its own, and would treat omitted alerts as resolved.
             var alerts = _matters.Lasting.Where(wants).ToList();
             var ages = alerts.ToDictionary(alert => alert.Key, alert => _matters.AgeOf(alert.Key), StringComparer.Ordinal);
             line.Sending = setting.Form == ReceiverForm.Alertmanager
@@ -227,8 +239,8 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
         return LeaderCalls.ProposeAsync(session, envelope);
     }
 
-    /// <summary>One receiver, as this leader knows it.</summary>
-    /// <param name="Setting">Null while it cannot be read.</param>
+    /// <summary>This leader's delivery state for one receiver.</summary>
+    /// <param name="Setting">Null while the setting cannot be read.</param>
     private sealed record Line(string Name, ReceiverSetting? Setting, long Version, Telling Telling)
     {
         public Task<(Answer Answer, Letter? Letter)>? Sending { get; set; }

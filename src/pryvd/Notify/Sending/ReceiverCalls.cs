@@ -9,7 +9,7 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Notify.Sending;
 
-/// <summary>What the leader answers about receivers: who they are, and what they say to a test.</summary>
+/// <summary>The leader's handlers for listing and testing receivers and for setting silences.</summary>
 internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunCommand run)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -66,14 +66,14 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         return new TestReceiverReply { Delivered = answer.IsDone, Answer = answer.Text, Node = session.NodeName };
     }
 
-    /// <summary>By the cluster's time, because the clock of whoever asks may be wrong.</summary>
+    /// <summary>Uses the cluster time, because the client's clock may be wrong.</summary>
     private async Task<SetSilenceReply> SilenceAsync(SetSilenceRequest request, Model.Actor caller)
     {
         var session = host.RequireSession();
         var (state, nowMs) = (session.Store.Read().State, session.Time.NowMs);
         if (request.ForMs < 0 || request.ForMs > Silence.Longest.TotalMilliseconds || request.Names.Count > Silence.MostNames)
         {
-            throw Errors.Invalid($"A silence is for at most {Silence.Longest.TotalDays} days and {Silence.MostNames} names.");
+            throw Errors.Invalid($"A silence is limited to {Silence.Longest.TotalDays} days and {Silence.MostNames} names.");
         }
 
         var silences = Silence.Of(state.Vars, nowMs);
@@ -83,7 +83,12 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         }
 
         var untilMs = request.ForMs == 0 ? 0 : nowMs + request.ForMs;
-        IEnumerable<string> names = request.Names.Count > 0 ? request.Names : untilMs > 0 ? [Silence.Everything] : [.. silences.Keys];
+        IEnumerable<string> names = request.Names;
+        if (request.Names.Count == 0)
+        {
+            names = untilMs > 0 ? [Silence.Everything] : [.. silences.Keys];
+        }
+
         foreach (var name in names)
         {
             silences.Remove(name);
@@ -99,7 +104,7 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         return new SetSilenceReply { UntilMs = Math.Max(untilMs, silences.GetValueOrDefault(Silence.Everything)) };
     }
 
-    /// <summary>Without what lets others write there.</summary>
+    /// <summary>Returns the destination without the secret parts of a URL, which would let others post to it.</summary>
     private static string Shown(ReceiverSetting setting) =>
         setting.Form is ReceiverForm.Mail or ReceiverForm.Command ? setting.To : new Uri(setting.To).GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
 }

@@ -9,14 +9,14 @@ using Actor = Pryvd.Model.Actor;
 
 namespace Pryvd.Notify.Sending;
 
-/// <summary>The receivers that are set, in the clear. Only the leader asks, which has the keys.</summary>
+/// <summary>Decrypts and parses the settings of receivers. Only the leader uses it, and the leader has the keys.</summary>
 internal sealed class Receivers(NodeHost host, LeaderCalls leader)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     private readonly SecretOpening _opening = new(host, leader);
 
-    /// <returns>The setting, or why it cannot be read.</returns>
+    /// <summary>Returns the setting, or the reason why it cannot be read.</summary>
     public async Task<(ReceiverSetting? Setting, string Problem)> TryOpenAsync(ExtraVar item, CancellationToken cancel)
     {
         try
@@ -29,7 +29,8 @@ internal sealed class Receivers(NodeHost host, LeaderCalls leader)
         }
     }
 
-    /// <exception cref="RpcException">It cannot be opened, or a newer version has written it.</exception>
+    /// <summary>Returns the setting of a receiver.</summary>
+    /// <exception cref="RpcException">The setting cannot be decrypted, or was written by a newer version.</exception>
     public async Task<ReceiverSetting> OpenAsync(ExtraVar item, CancellationToken cancel)
     {
         var json = item.IsSecret

@@ -4,13 +4,13 @@ using Pryvd.Model.Receivers;
 
 namespace Pryvd.Notify.Sending;
 
-/// <summary>Sends messages, each within a bounded time. What goes wrong is an answer that says so.</summary>
+/// <summary>Sends notifications, each with a timeout. Failures are returned as results, not thrown.</summary>
 /// <param name="run">Runs a command on this machine.</param>
 internal sealed class Sender(RunCommand run) : IDisposable
 {
     private const int MostOfAnswer = 4_096;
 
-    /// <summary>Of one argument, below what Linux takes.</summary>
+    /// <summary>Below the Linux limit for a single argument.</summary>
     private const int MostOfArgument = 100_000;
 
     private readonly Lazy<HttpClient> _http = new(() => new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false, UseCookies = false, PooledConnectionIdleTimeout = TimeSpan.FromSeconds(5) }) { Timeout = Timeout.InfiniteTimeSpan });
@@ -30,7 +30,7 @@ internal sealed class Sender(RunCommand run) : IDisposable
         _ => AskAsync(WebForms.Of(to, letter), limit),
     });
 
-    /// <summary>A dead man's switch hears that all is well.</summary>
+    /// <summary>Tells a dead man's switch that the cluster is healthy.</summary>
     public Task<Answer> CallAsync(ReceiverSetting to, TimeSpan patience, CancellationToken cancel) =>
         InTimeAsync(to, patience, cancel, limit => AskAsync(WebForms.OfCall(to), limit, IsIgnoredPing));
 
@@ -50,11 +50,11 @@ internal sealed class Sender(RunCommand run) : IDisposable
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            return new Answer(false, $"there was no answer within {patience.TotalSeconds:0.#} s");
+            return new Answer(false, $"no response within {patience.TotalSeconds:0.#} s");
         }
         catch (Exception failure) when (!cancel.IsCancellationRequested)
         {
-            // Whatever a server or a library does, the receiver is tried again.
+            // Any failure of a server or library leads to a retry.
             return new Answer(false, Answer.Why(failure, Uri.TryCreate(to.To, UriKind.Absolute, out var address) ? address.Host : to.To)).For(to);
         }
     }
@@ -68,16 +68,18 @@ internal sealed class Sender(RunCommand run) : IDisposable
             var buffer = new byte[MostOfAnswer];
             var length = await body.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancel).ConfigureAwait(false);
             var said = System.Text.Encoding.UTF8.GetString(buffer, 0, length).Trim();
-            return new Answer(answer.IsSuccessStatusCode && isErrorBody?.Invoke(said) != true, $"{request.RequestUri!.Host} answered {(int)answer.StatusCode} {answer.ReasonPhrase}{(answer.Headers.Location is null ? "" : ", which sends elsewhere: give the address to which it leads")}{(said.Length > 0 ? $": {said}" : "")}");
+            return new Answer(answer.IsSuccessStatusCode && isErrorBody?.Invoke(said) != true, $"{request.RequestUri!.Host} answered {(int)answer.StatusCode} {answer.ReasonPhrase}{(answer.Headers.Location is null ? "" : ", a redirect: configure the address that it redirects to")}{(said.Length > 0 ? $": {said}" : "")}");
         }
     }
 
-    /// <summary>Where no argument has a placeholder, the text is the last one.</summary>
+    /// <summary>
+    /// Runs the receiver's command. If no argument has a placeholder, the message text is appended as the last argument.
+    /// </summary>
     private async Task<Answer> RunAsync(ReceiverSetting to, Letter letter, TimeSpan patience, CancellationToken cancel)
     {
         var filled = to.Arguments.Select(argument => WebForms.Fill(argument, letter)).ToList();
         string[] command = [to.To, .. filled, .. filled.SequenceEqual(to.Arguments) ? [letter.Text] : (string[])[]];
         var (output, problem) = await run([.. command.Select(word => Model.Clip.To(word, MostOfArgument))], patience, MostOfAnswer, cancel).ConfigureAwait(false);
-        return new Answer(problem is null, $"{to.To} {problem ?? "ended with exit code 0"}{(output.Trim().Length > 0 ? $": {output.Trim()}" : "")}");
+        return new Answer(problem is null, $"{to.To} {problem ?? "exited with code 0"}{(output.Trim().Length > 0 ? $": {output.Trim()}" : "")}");
     }
 }

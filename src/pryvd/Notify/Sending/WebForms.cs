@@ -9,20 +9,20 @@ using Pryvd.Model.Receivers;
 
 namespace Pryvd.Notify.Sending;
 
-/// <summary>Messages as each service wants them.</summary>
+/// <summary>Builds the HTTP request that each notification service expects.</summary>
 internal static class WebForms
 {
-    /// <summary>Discord refuses more than 2,000 characters, ntfy makes a file of more than 4,096 bytes.</summary>
+    /// <summary>Discord rejects more than 2,000 characters, and ntfy turns more than 4,096 bytes into an attachment.</summary>
     private const int MostOfDiscord = 1_900;
     private const int MostOfNtfy = 1_300;
     private const int MostOfOthers = 20_000;
 
-    /// <summary>Telegram refuses more than 4,096 characters, and most chats have such a bound.</summary>
+    /// <summary>Telegram rejects more than 4,096 characters, and most chat services have a similar limit.</summary>
     private const int MostOfTemplate = 3_800;
 
     private const string Alerts = "/api/v2/alerts";
 
-    /// <summary>What is not told again within this time is over for Alertmanager.</summary>
+    /// <summary>Alertmanager treats an alert as resolved unless it is sent again within this time.</summary>
     private static readonly TimeSpan AlertsLast = TimeSpan.FromMinutes(5);
 
     public static HttpRequestMessage Of(ReceiverSetting setting, Letter letter) => setting.Form switch
@@ -39,10 +39,12 @@ internal static class WebForms
         _ => Post(setting, Filled(JsonNode.Parse(setting.Body), letter)),
     };
 
-    /// <summary>For a dead man's switch, which is only called.</summary>
+    /// <summary>Creates the request for a dead man's switch, which needs no body.</summary>
     public static HttpRequestMessage OfCall(ReceiverSetting setting) => With(setting, new HttpRequestMessage(HttpMethod.Get, setting.To));
 
-    /// <summary>All that is so now. Alertmanager forgets it when it starts, so it is told again and again.</summary>
+    /// <summary>
+    /// Creates a request with all current alerts. Alertmanager forgets them when it restarts, so they are sent repeatedly.
+    /// </summary>
     public static HttpRequestMessage OfAlerts(ReceiverSetting setting, string cluster, IReadOnlyList<Notice> notices, Func<Notice, TimeSpan> age, DateTimeOffset now) => With(setting, new HttpRequestMessage(
         HttpMethod.Post, setting.To.EndsWith(Alerts, StringComparison.Ordinal) ? setting.To : setting.To.TrimEnd('/') + Alerts)
     {
@@ -63,7 +65,7 @@ internal static class WebForms
         })])),
     });
 
-    /// <summary>The placeholders of a command or a body.</summary>
+    /// <summary>Expands the placeholders in a command argument or request body.</summary>
     public static string Fill(string text, Letter letter) => Placeholders.Fill(text, name => name switch
     {
         "title" => letter.Title,
@@ -76,7 +78,7 @@ internal static class WebForms
 
     private static HttpRequestMessage Post(ReceiverSetting setting, JsonNode? body) => With(setting, new HttpRequestMessage(HttpMethod.Post, setting.To) { Content = Json(body) });
 
-    /// <summary>Its own headers win over ours.</summary>
+    /// <summary>Adds the receiver's configured headers, which override the default ones.</summary>
     private static HttpRequestMessage With(ReceiverSetting setting, HttpRequestMessage request)
     {
         // Discord rejects requests without a user agent.
@@ -89,23 +91,27 @@ internal static class WebForms
         return request;
     }
 
-    /// <summary>False for a header that belongs elsewhere, such as Content-Type to the content. Those cannot even be removed here, so it is added first.</summary>
+    /// <summary>
+    /// Returns false for a header that belongs to another collection, such as Content-Type. Removing such a header would throw,
+    /// so it is added first as a test.
+    /// </summary>
     private static bool TrySet(HttpHeaders headers, string name, string value) =>
         headers.TryAddWithoutValidation(name, value) && headers.Remove(name) && headers.TryAddWithoutValidation(name, value);
 
     private static ByteArrayContent Json(JsonNode? body) => new(Encoding.UTF8.GetBytes(body?.ToJsonString() ?? "null")) { Headers = { ContentType = new MediaTypeHeaderValue("application/json") } };
 
-    /// <summary>The text is the body, and all else is in headers, which take one line and no other letters than those of English.</summary>
+    /// <summary>The text is the body. Everything else goes into headers, which allow only one line of ASCII.</summary>
     private static HttpRequestMessage Ntfy(ReceiverSetting setting, Letter letter)
     {
         var request = new HttpRequestMessage(HttpMethod.Post, setting.To) { Content = new StringContent(Clip.To(letter.Text, MostOfNtfy)) };
         request.Headers.Add("Title", letter.Title.All(sign => char.IsAscii(sign) && !char.IsControl(sign)) ? letter.Title : $"=?UTF-8?B?{Convert.ToBase64String(Encoding.UTF8.GetBytes(letter.Title))}?=");
         request.Headers.Add("Priority", letter.IsUrgent ? "high" : "default");
-        request.Headers.Add("Tags", letter.IsAllWell ? "white_check_mark" : letter.IsUrgent ? "rotating_light" : "warning");
+        var alertTag = letter.IsUrgent ? "rotating_light" : "warning";
+        request.Headers.Add("Tags", letter.IsAllWell ? "white_check_mark" : alertTag);
         return With(setting, request);
     }
 
-    /// <summary>Of what Teams takes from a workflow.</summary>
+    /// <summary>Builds the adaptive card that a Teams workflow accepts.</summary>
     private static JsonObject Card(Letter letter) => new()
     {
         ["type"] = "message",
@@ -123,11 +129,11 @@ internal static class WebForms
         }),
     };
 
-    /// <summary>Slack reads these three as its own signs, such as one that calls everybody.</summary>
+    /// <summary>Slack treats these three characters as markup, which could for example mention a whole channel.</summary>
     private static string Escaped(string text) =>
         text.Replace("&", "&amp;", StringComparison.Ordinal).Replace("<", "&lt;", StringComparison.Ordinal).Replace(">", "&gt;", StringComparison.Ordinal);
 
-    /// <summary>Placeholders stand in texts of JSON, so nobody has to think of quotes.</summary>
+    /// <summary>Expands placeholders inside the parsed JSON strings, so that values need no quoting.</summary>
     private static JsonNode? Filled(JsonNode? node, Letter letter) => node switch
     {
         JsonObject fields => new JsonObject(fields.Select(field => KeyValuePair.Create(field.Key, Filled(field.Value, letter)))),

@@ -8,17 +8,18 @@ using Pryvd.Model.Users;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Saves instances, users and what the cluster remembers (S5), one after the other, each on the node where it is. It has each to itself only while that
-/// is saved; what another job works on comes later. One that cannot be saved does not keep the others from it; the job then ends as failed, and names it.
+/// Backs up instances, users and the cluster state (S5), one at a time, each on its own node. A subject is locked only while it
+/// is being backed up, and one that another job has locked is postponed. A failure does not stop the remaining subjects, but the
+/// job then ends as failed and names it.
 /// </summary>
 public static class BackupJob
 {
-    /// <summary>The name that stands for what the cluster remembers.</summary>
+    /// <summary>The subject name of the cluster state.</summary>
     public const string Cluster = "cluster";
 
     private const string Name = "backup";
 
-    /// <summary>All names, with a blank between them. Those before <see cref="At"/> are done.</summary>
+    /// <summary>Key of the space-separated subject names. Those before index <see cref="At"/> are done.</summary>
     private const string What = "what";
     private const string At = "at";
     private const string Failed = "failed";
@@ -32,20 +33,21 @@ public static class BackupJob
     private const string ReasonNotKept = "the job kept no reason, because too many backups had problems; 'pryvd backup create' retries it";
     private const int MostFailures = 2_000;
 
-    /// <summary>A node that is silent for longer has its data saved the next time.</summary>
+    /// <summary>If a node is unresponsive for longer, its data is skipped until the next backup.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    /// <summary>One that has begun may come back: its work goes on then.</summary>
+    /// <summary>A node that has started a backup gets longer to return, because its work then continues.</summary>
     private static readonly TimeSpan LongPatience = TimeSpan.FromMinutes(2);
 
-    /// <summary>For jobs that work on all that is left.</summary>
+    /// <summary>How long to wait when other jobs have locked all remaining subjects.</summary>
     private static readonly TimeSpan BusyPatience = TimeSpan.FromMinutes(10);
 
-    /// <summary>Beyond the time in which an instance has to stop.</summary>
+    /// <summary>Added to the time that an instance is allowed for stopping.</summary>
     private static readonly TimeSpan StopMargin = TimeSpan.FromSeconds(15);
 
     public static readonly JobKind Kind = new(Name, [new("save", Save, WorkStep.End), new("tidy", Tidy, WorkStep.End)]);
 
+    /// <summary>Creates a backup job.</summary>
     /// <param name="names">Instances, <see cref="UserEvent.SubjectOf">users</see> and <see cref="Cluster"/>.</param>
     public static Job Of(ClusterState state, IEnumerable<string> names)
     {
@@ -59,7 +61,10 @@ public static class BackupJob
         }.With(What, string.Join(' ', order));
     }
 
-    /// <summary>All that keeps data and is not left out by its file, and the cluster, under the names of first copies.</summary>
+    /// <summary>
+    /// Returns the subjects of a full backup: the cluster state, and every instance that has data and is not excluded by its
+    /// file, named by its first copy.
+    /// </summary>
     public static IEnumerable<string> Everything(ClusterState state) => state.Running.Assignments.All
         .Where(held => held is { Spec: { KeepsData: true, Backup: true }, HomeMade: true } && !IsOver(state, held)).Select(held => held.Instance.First.ToString()).Distinct(StringComparer.Ordinal).Prepend(Cluster);
 
@@ -74,15 +79,17 @@ public static class BackupJob
         .Select(instance => instance.First)
         .Except(Scheduled(state));
 
-    /// <summary>What has run for good leaves nothing behind that anybody waits for once its node was taken out of the cluster.</summary>
+    /// <summary>A finished run-once instance on a removed node has left nothing that needs a backup.</summary>
     private static bool IsOver(ClusterState state, Assignment held) => state.Nodes.Find(held.Node) is null or { IsGone: true } && RunOnce.IsDone(held, state.Running.StatusOf(held));
 
-    /// <summary>What the schedule saves now, the longest unsaved first. Nothing while another backup is made.</summary>
-    /// <param name="most">How many at most.</param>
+    /// <summary>
+    /// Returns the subjects for a scheduled backup, least recently backed up first. Returns none while another backup is running.
+    /// </summary>
+    /// <param name="most">Maximum number of subjects.</param>
     public static IReadOnlyList<string> Next(ClusterState state, int most) => state.Jobs.Values.Any(job => job.IsOpen && job.Kind == Name) ? []
         : [.. Everything(state).OrderBy(name => state.Backups.GetValueOrDefault(name)).Take(most)];
 
-    /// <summary>Where an instance is saved: of several copies, where the one is that takes writes.</summary>
+    /// <summary>Returns the assignment from which an instance is backed up. Among replicas, the primary is preferred.</summary>
     public static Assignment? HeldBy(ClusterState state, InstanceId instance) =>
         state.Running.Assignments.Of(instance.Component).Where(held => held.Instance.First == instance.First).OrderBy(held => held.Role == InstanceRole.Follower).FirstOrDefault();
 
@@ -95,9 +102,12 @@ public static class BackupJob
     {
         var names = job[What].Split(' ');
         var at = DoneOf(job);
-        return at >= names.Length ? StepResult.Done()
-            : job.Work is { } work ? Look(job, input, at, names[at], work)
-            : Begin(job, input, at, names);
+        if (at >= names.Length)
+        {
+            return StepResult.Done();
+        }
+
+        return job.Work is { } work ? Look(job, input, at, names[at], work) : Begin(job, input, at, names);
     }
 
     private static StepResult Begin(Job job, StepInput input, int at, string[] names)
@@ -105,14 +115,14 @@ public static class BackupJob
         if (names.Skip(at).FirstOrDefault(item => JobOn(input.State, item, job.Id) is null) is not { } name)
         {
             var other = JobOn(input.State, names[at], job.Id)!;
-            return input.Waited > BusyPatience ? Skip(job, at, names[at], $"job {other.Id} ({other.Kind}) works on it")
-                : StepResult.Wait($"waits for job {other.Id} ({other.Kind}), which works on {Shown(names[at])}");
+            return input.Waited > BusyPatience ? Skip(job, at, names[at], $"job {other.Id} ({other.Kind}) is working on it")
+                : StepResult.Wait($"waiting for job {other.Id} ({other.Kind}), which is working on {Shown(names[at])}");
         }
 
         var turn = name == names[at] ? job : job.With(What, string.Join(' ', [.. names.Take(at), name, .. names.Skip(at).Where(item => item != name)]));
         if (NodeOf(input, name) is not { } node || IsAway(input, node))
         {
-            return Skip(turn, at, name, "it is on no node that lives");
+            return Skip(turn, at, name, "it is not on any running node");
         }
 
         if (Elsewhere(input.State, name, node) is { } elsewhere)
@@ -122,41 +132,55 @@ public static class BackupJob
 
         if (IsStopping(input, name))
         {
-            return StepResult.Wait($"waits until {name} has stopped");
+            return StepResult.Wait($"waiting for {name} to stop");
         }
 
         var task = new JobWork { Node = node, Action = UserOf(name) is null ? JobWork.Save : JobWork.UserSave, Command = name };
-        return input.Hears(node) ? StepResult.Wait($"saves {Shown(name)} on {NameOf(input, node)}") with { Job = turn with { Subjects = [SubjectOf(name)], Work = task } }
-            : input.Waited > Patience ? Skip(turn, at, name, $"{NameOf(input, node)} does not answer")
-            : StepResult.Wait($"waits until {NameOf(input, node)} answers, which has {Shown(name)}");
+        if (input.Hears(node))
+        {
+            return StepResult.Wait($"saving {Shown(name)} on {NameOf(input, node)}") with { Job = turn with { Subjects = [SubjectOf(name)], Work = task } };
+        }
+
+        if (input.Waited > Patience)
+        {
+            return Skip(turn, at, name, $"{NameOf(input, node)} is not responding");
+        }
+
+        return StepResult.Wait($"waiting for a response from {NameOf(input, node)}, which has {Shown(name)}");
     }
 
-    /// <summary>Of a place that is a folder of a node it is known where it is.</summary>
-    /// <returns>Why the data must not go there; null when it may.</returns>
+    /// <summary>Checks data residency. The location of a repository is known only if it is a folder on a node.</summary>
+    /// <returns>Why the data must not go to the repository, or null if it may.</returns>
     private static string? Elsewhere(ClusterState state, string name, NodeId home)
     {
         var component = UserOf(name)?.Component ?? (InstanceId.TryParse(name, out var instance) ? instance.Component : "");
         return Stays.KeyOf(state, component) is { Length: > 0 } key && BackupSettings.NodeOf(BackupSettings.Of(state.Vars).To) is { } place && state.Nodes.FindLiving(place) is { } node
             && state.Nodes.Find(home) is { } own && Stays.TagOf(own, key) is var there && there != Stays.TagOf(node, key)
-            ? $"its data stays in its {key}, as 'stays_in' of {component} says, and the place for backups is on {place}, which is elsewhere" : null;
+            ? $"its data must stay in its {key} ('stays_in' of {component}), but the backup repository is on {place}, which is outside it" : null;
     }
 
-    /// <summary>People stop what cannot be saved while it writes, and a program writes until it has ended.</summary>
+    /// <summary>
+    /// Returns true while the instance is still stopping. Operators stop an instance that cannot be backed up while it writes,
+    /// and it may write until it has exited.
+    /// </summary>
     private static bool IsStopping(StepInput input, string name) =>
         InstanceId.TryParse(name, out var instance) && HeldBy(input.State, instance) is { } held && (!held.Wanted || input.State.Running.Components[instance.Component].Stopped) && !input.HasStopped(held)
         && input.Waited < TimeSpan.FromMilliseconds(held.Spec.LongestStopMs) + StopMargin;
 
-    /// <summary>The saved state has the job that saved it. A cluster that begins again from it shall not go on with that.</summary>
+    /// <summary>
+    /// A backup of the cluster state contains the job that took it. A cluster restored from that backup has a new epoch and must
+    /// not continue the job.
+    /// </summary>
     private static StepResult Look(Job job, StepInput input, int at, string name, JobWork work) =>
-        !work.Id.StartsWith($"{input.State.Cluster?.Epoch}-", StringComparison.Ordinal) ? new StepResult(StepTurn.Fail, "the cluster began a new epoch meanwhile") : input.ResultOf(work) switch
+        !work.Id.StartsWith($"{input.State.Cluster?.Epoch}-", StringComparison.Ordinal) ? new StepResult(StepTurn.Fail, "the cluster has entered a new epoch since the job started") : input.ResultOf(work) switch
         {
             { State: WorkState.Done } result => Next(Noted(job, name, result.Detail), at, IsTorn(result) ? TornResult : SavedResult, $"saved {Shown(name)}: {result.Detail}") with { Saved = UserOf(name) is null ? [name] : [] },
             { State: WorkState.Failed or WorkState.Lost } result => Skip(job, at, name, result.Detail),
             _ when IsAway(input, work.Node) && input.Waited > LongPatience => Skip(job, at, name, $"{NameOf(input, work.Node)} is dead"),
-            _ => StepResult.Wait($"saves {Shown(name)} on {NameOf(input, work.Node)}"),
+            _ => StepResult.Wait($"saving {Shown(name)} on {NameOf(input, work.Node)}"),
         };
 
-    /// <summary>Old backups that are still there do no harm, so the job has not failed when they cannot be deleted.</summary>
+    /// <summary>Old backups do no harm, so a failure to delete them does not fail the job.</summary>
     private static StepResult Tidy(Job job, StepInput input)
     {
         var result = job.Work is { } work ? input.ResultOf(work) : null;
@@ -171,7 +195,7 @@ public static class BackupJob
             });
         }
 
-        var doing = StepResult.Wait("deletes old backups");
+        var doing = StepResult.Wait("deleting old backups");
         return job.Work is null ? doing with { Job = job with { Work = new JobWork { Node = input.Leader, Action = JobWork.Tidy } } } : doing;
     }
 
@@ -185,7 +209,7 @@ public static class BackupJob
             : new StepResult(StepTurn.Fail, $"saved {names.Length - failed} of {names.Length}; not saved: {string.Join("; ", failures)}{more}");
     }
 
-    /// <summary>What the last backups lack whose files are not of one moment, for people.</summary>
+    /// <summary>Returns a message for each subject whose latest backup is not a consistent point-in-time copy.</summary>
     public static IEnumerable<string> TornNow(ClusterState state)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
@@ -201,7 +225,9 @@ public static class BackupJob
         }
     }
 
-    /// <summary>What could not be saved when that was tried last, by its name, each with the reason. An instance that is gone is none of it.</summary>
+    /// <summary>
+    /// Returns the subjects whose latest backup attempt failed, each with the reason. Instances that no longer exist are omitted.
+    /// </summary>
     public static IEnumerable<(string Name, string Why)> FailedNow(ClusterState state)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
@@ -217,7 +243,7 @@ public static class BackupJob
         }
     }
 
-    /// <summary>With what people should know of the backup.</summary>
+    /// <summary>Records a warning in the job if the result says that the backup may be inconsistent.</summary>
     private static Job Noted(Job job, string name, string detail) => detail.IndexOf(BackupSettings.Torn, StringComparison.Ordinal) is >= 0 and var at
         ? job.With(Torn, Clip.To($"{job[Torn]}\n{name} is {detail[at..].ReplaceLineEndings(" ")}".Trim('\n'), MostFailures)) : job;
 
@@ -255,7 +281,7 @@ public static class BackupJob
 
     public static string Shown(string name) => name == Cluster ? "the cluster's state" : UserOf(name)?.Key ?? name;
 
-    /// <summary>The component and the key of a user; null for anything else.</summary>
+    /// <summary>Returns the component and key of a user subject, or null for any other subject.</summary>
     public static (string Component, string Key)? UserOf(string name) =>
         name.Split('/') is [_, var component, var key] && name.StartsWith(UserEvent.Subject, StringComparison.Ordinal) ? (component, key) : null;
 
@@ -271,11 +297,20 @@ public static class BackupJob
         return next with { Job = next.Job!.With(Failed, Clip.To($"{job[Failed]}\n{failure}".Trim('\n'), MostFailures)) };
     }
 
-    private static NodeId? NodeOf(StepInput input, string name) =>
-        name == Cluster ? input.Leader
-        : UserOf(name) is { } user ? input.HomeOf(user.Component, user.Key) is { } home ? input.State.Running.Assignments.ServingOf(home)?.Node : null
-        : InstanceId.TryParse(name, out var instance) ? HeldBy(input.State, instance)?.Node
-        : null;
+    private static NodeId? NodeOf(StepInput input, string name)
+    {
+        if (name == Cluster)
+        {
+            return input.Leader;
+        }
+
+        if (UserOf(name) is { } user)
+        {
+            return input.HomeOf(user.Component, user.Key) is { } home ? input.State.Running.Assignments.ServingOf(home)?.Node : null;
+        }
+
+        return InstanceId.TryParse(name, out var instance) ? HeldBy(input.State, instance)?.Node : null;
+    }
 
     private static bool IsAway(StepInput input, NodeId node) => input.IsGone(node) || input.State.Nodes.Find(node)?.State == NodeState.Dead;
 

@@ -8,26 +8,28 @@ using User = Pryvd.Model.Users.User;
 
 namespace Pryvd.Operations;
 
-/// <summary>What a request for a backup names, as single instances and users.</summary>
+/// <summary>Expands a backup request into individual instances and users.</summary>
 internal static class BackupRequest
 {
-    /// <exception cref="Grpc.Core.RpcException">There is no place.</exception>
+    /// <summary>Checks that backups are configured.</summary>
+    /// <exception cref="Grpc.Core.RpcException">No backup repository is set.</exception>
     public static void RequirePlace(ClusterState state)
     {
         if (BackupSettings.Of(state.Vars).To.Length == 0)
         {
-            throw Errors.Conflict("The cluster has no place for backups yet. Name one with 'pryvd backup setup', for example a folder that all nodes mount.");
+            throw Errors.Conflict("The cluster has no backup repository yet. Set one with 'pryvd backup setup', for example a folder that all nodes mount.");
         }
     }
 
-    /// <param name="find">A user by component and key.</param>
-    /// <exception cref="Grpc.Core.RpcException">Something is not there, or keeps no data.</exception>
+    /// <summary>Returns the subjects to back up.</summary>
+    /// <param name="find">Looks up a user by component and key.</param>
+    /// <exception cref="Grpc.Core.RpcException">A subject does not exist or keeps no data.</exception>
     public static IReadOnlyList<string> Of(ClusterState state, Func<string, string, User?> find, CreateBackupRequest request)
     {
         var instances = request.Subjects.Count + request.Users.Count == 0 ? BackupJob.Everything(state) : request.Subjects.SelectMany(name => Named(state, name));
         List<string> all = [.. instances.Concat(Users(state, find, request)).Distinct(StringComparer.Ordinal)];
         return all.Count <= Limits.JobSubjects ? all
-            : throw Errors.Invalid($"{all.Count} instances are too many for one job, which takes {Limits.JobSubjects}; name some components.");
+            : throw Errors.Invalid($"{all.Count} instances are too many for one job (the limit is {Limits.JobSubjects}); name specific components.");
     }
 
     private static IEnumerable<string> Users(ClusterState state, Func<string, string, User?> find, CreateBackupRequest request)
@@ -35,9 +37,9 @@ internal static class BackupRequest
         foreach (var text in request.Users)
         {
             var (name, component) = (UserRequests.Name(text), UserRequests.Component(state, request.Component));
-            var user = find(component, name.Key) ?? throw Errors.NotFound($"There is no user {name.Text} in {component}; 'pryvd user list' shows those that there are.");
+            var user = find(component, name.Key) ?? throw Errors.NotFound($"There is no user {name.Text} in {component}; 'pryvd user list' shows the existing ones.");
             yield return state.Running.Assignments.ServingOf(user.Instance) is { } held && !held.Spec.Hooks.ContainsKey(HookNames.Export)
-                ? throw Errors.Conflict($"The data of single users of {component} cannot be saved: it has no hook {HookNames.Export}. 'pryvd backup create {user.Instance}' saves the whole instance.")
+                ? throw Errors.Conflict($"Individual users of {component} cannot be backed up: the component has no {HookNames.Export} hook. 'pryvd backup create {user.Instance}' backs up the whole instance.")
                 : UserEvent.SubjectOf(component, user.Key);
         }
     }
@@ -49,11 +51,26 @@ internal static class BackupRequest
             return [name];
         }
 
-        var found = InstanceId.TryParse(name, out var instance)
-            ? BackupJob.HeldBy(state, instance) is { } held ? [held] : []
-            : state.Running.Assignments.Of(name).ToList();
-        return found.Count == 0 ? throw Errors.NotFound($"There is no instance {Clip.To(name, Names.MaxName)} with a node; 'pryvd component list' shows those that there are.")
-            : found.All(held => held.Spec.KeepsData) ? found.Select(held => held.Instance.First.ToString())
-            : throw Errors.Invalid($"{name} keeps no data: its component has 'home: anywhere'.");
+        List<Assignment> found;
+        if (InstanceId.TryParse(name, out var instance))
+        {
+            found = BackupJob.HeldBy(state, instance) is { } source ? [source] : [];
+        }
+        else
+        {
+            found = state.Running.Assignments.Of(name).ToList();
+        }
+
+        if (found.Count == 0)
+        {
+            throw Errors.NotFound($"There is no instance {Clip.To(name, Names.MaxName)} on any node; 'pryvd component list' shows the existing ones.");
+        }
+
+        if (!found.All(held => held.Spec.KeepsData))
+        {
+            throw Errors.Invalid($"{name} keeps no data: its component has 'home: anywhere'.");
+        }
+
+        return found.Select(held => held.Instance.First.ToString());
     }
 }

@@ -6,7 +6,10 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
 
-/// <summary>Empties a node: it gets nothing new, and what may run elsewhere goes there. The planner moves it; the job waits for the end.</summary>
+/// <summary>
+/// Drains a node: it gets no new instances, and those that can run elsewhere are moved. The planner moves them, and the job only
+/// waits.
+/// </summary>
 public static class DrainJob
 {
     private const string Name = "drain";
@@ -24,11 +27,15 @@ public static class DrainJob
         Step = Kind.Steps[0].Name,
     }.With(AcceptsLoss, acceptsLoss ? "yes" : "");
 
-    /// <summary>Instances on the node that may run elsewhere, and primaries that another copy can follow.</summary>
+    /// <summary>
+    /// Returns the instances on the node that can run elsewhere, and the primaries that a replica can take over from.
+    /// </summary>
     internal static IReadOnlyList<string> Leaving(ClusterState state, Node node) =>
         [.. state.Running.Assignments.On(node.Id).Where(held => (held.Spec.MayRunElsewhere && !IsAtRest(state, held)) || DrainMoves.Follows(held) || Yielding.IsUnderWay(state, held)).Select(held => held.Instance.ToString())];
 
-    /// <summary>What is stopped, or has run once, stays where it is. It gets another node if it is to run again.</summary>
+    /// <summary>
+    /// An instance that is stopped or has finished its single run stays on the node. It is moved if it has to run again.
+    /// </summary>
     private static bool IsAtRest(ClusterState state, Assignment held)
     {
         var status = state.Running.StatusOf(held);
@@ -56,9 +63,14 @@ public static class DrainJob
                 : new StepResult(StepTurn.Fail, $"the drain of {node.Name} was ended while the standby of {held.Instance} was still there");
         }
 
-        return leaving.Count == 0 ? StepResult.Done($"{node.Name} is drained; 'pryvd node restore {node.Name}' ends that")
-            : NodeBefore.Wanted(node) == NodeState.Draining ? StepResult.Wait($"waits until {JobText.Names(leaving)} {(leaving.Count == 1 ? "has" : "have")} left; 'pryvd component explain {leaving[0]}' says what that waits for")
-            : new StepResult(StepTurn.Fail, $"{node.Name} is {NodeBefore.Wanted(node).Word()} now: somebody ended the drain while {JobText.Names(leaving)} {(leaving.Count == 1 ? "was" : "were")} still there");
+        if (leaving.Count == 0)
+        {
+            return StepResult.Done($"{node.Name} is drained; 'pryvd node restore {node.Name}' returns it to service");
+        }
+
+        return NodeBefore.Wanted(node) == NodeState.Draining
+            ? StepResult.Wait($"waiting until {JobText.Names(leaving)} {(leaving.Count == 1 ? "has" : "have")} left; 'pryvd component explain {leaving[0]}' shows the reason for the wait")
+            : new StepResult(StepTurn.Fail, $"{node.Name} is {NodeBefore.Wanted(node).Word()} now: the drain was cancelled while {JobText.Names(leaving)} {(leaving.Count == 1 ? "was" : "were")} still there");
     }
 
     /// <summary>An instance that still depends on its standby on the node. One that no other node could take is not waited for.</summary>
@@ -88,8 +100,8 @@ public static class DrainJob
     }
 
     private static StepResult Restore(Job job, StepInput input) => input.State.Nodes.FindLiving(job[Node]) is { } node && NodeBefore.Wanted(node) == NodeState.Draining
-        ? StepResult.Done($"{node.Name} is again what it was before") with { Nodes = NodeBefore.Restore(node, job[Before]) }
-        : StepResult.Done("nothing was left to take back");
+        ? StepResult.Done($"{node.Name} is back in its previous state") with { Nodes = NodeBefore.Restore(node, job[Before]) }
+        : StepResult.Done("nothing to roll back");
 
-    private static StepResult Gone(Job job) => new(StepTurn.Fail, $"node {job[Node]} does not belong to the cluster any more");
+    private static StepResult Gone(Job job) => new(StepTurn.Fail, $"node {job[Node]} no longer belongs to the cluster");
 }

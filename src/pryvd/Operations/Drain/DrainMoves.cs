@@ -4,23 +4,25 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
 
-/// <summary>Instances with <c>home: move</c> or <c>standby</c> leave a node that is drained by jobs of their own, a few at a time.</summary>
+/// <summary>
+/// Moves instances with <c>home: move</c> or <c>standby</c> off a draining node. Each gets its own job, and only a few run at a
+/// time.
+/// </summary>
 public static class DrainMoves
 {
     private const int AtOnce = 2;
     private const string ByItself = "by_itself";
 
-    /// <summary>After a move that failed or was cancelled.</summary>
+    /// <summary>Delay after a move that failed or was cancelled.</summary>
     private const long PauseMs = 60_000;
 
-    /// <summary>Whether it leaves a drained node with its data.</summary>
+    /// <summary>Whether the instance takes its data along when it leaves a draining node.</summary>
     public static bool Follows(Assignment held) => held is { Spec.Home: HomePolicy.Move or HomePolicy.Standby, HomeMade: true, Role: not InstanceRole.Primary };
 
-    /// <summary>Whether a job moves the instance now.</summary>
     public static bool IsUnderWay(ClusterState state, Assignment held) => Find(state, held) is { IsOpen: true };
 
-    /// <summary>Those that may begin to move now, one of each component.</summary>
-    /// <param name="timeMs">The cluster's time.</param>
+    /// <summary>Returns the instances that may start moving now, at most one per component.</summary>
+    /// <param name="timeMs">The cluster time.</param>
     public static IEnumerable<Assignment> Due(ClusterState state, long timeMs)
     {
         var all = state.Nodes.Living.Where(node => node.State == NodeState.Draining).SelectMany(node => state.Running.Assignments.On(node.Id)).Where(Follows).ToList();
@@ -29,14 +31,16 @@ public static class DrainMoves
             .DistinctBy(held => held.Instance.Component).Take(AtOnce - moving.Count);
     }
 
-    /// <summary>As the leader begins it.</summary>
+    /// <summary>Creates the move job that the leader starts automatically.</summary>
     public static Job Of(Assignment held) => MoveJob.Of(held.Instance, to: null, (ByItself, "yes"));
 
-    /// <summary>What people asked for before says nothing of this drain.</summary>
+    /// <summary>
+    /// The retry delay applies only after automatic moves. An earlier move that an operator requested is unrelated to this drain.
+    /// </summary>
     private static bool IsRested(ClusterState state, Job? last, long timeMs) =>
         last is null or { State: JobState.Done } || (!last.IsOpen && (last[ByItself].Length == 0 || timeMs - state.PastMs(last.ChangedMs) >= PauseMs));
 
-    /// <summary>The last job that moved it, or moves it.</summary>
+    /// <summary>Returns the latest move job of the instance, which may still be running.</summary>
     private static Job? Find(ClusterState state, Assignment held)
     {
         var subject = JobRules.SubjectOf(held.Instance);

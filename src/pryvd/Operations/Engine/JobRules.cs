@@ -4,23 +4,25 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
 
-/// <summary>Takes jobs from step to step. Everything that a job does is a change of its record, so it does not matter which leader makes the next one.</summary>
+/// <summary>
+/// Advances jobs from step to step. Every action of a job is a change to its record, so any leader can make the next change.
+/// </summary>
 public static class JobRules
 {
-    /// <summary>A value that a person's approval sets; the step that asked for it removes it.</summary>
+    /// <summary>Job value that is set when an operator approves. The step that asked for approval removes it.</summary>
     public const string Approved = "approved";
 
-    /// <summary>A value that is set when a person lets a job go on that had halted: what failed is tried again.</summary>
+    /// <summary>Job value that is set when an operator resumes a halted job, so that the failed work is retried.</summary>
     public const string Again = "again";
 
     public static readonly IReadOnlyList<JobKind> Kinds = [DrainJob.Kind, RollJob.Kind, MoveJob.Kind, RehomeJob.Kind, FailoverJob.Kind, SwitchoverJob.Kind, UserMoveJob.Kind, UserEraseJob.Kind, BackupJob.Kind, RestoreJob.Kind, RestoreJob.Verification, UserRestoreJob.Kind, UserRestoreJob.Verification];
 
-    /// <summary>A value with the reason of a job that takes back what it did because a step failed.</summary>
+    /// <summary>Job value that holds the error while a job rolls back after a failed step.</summary>
     private const string Failure = "failure";
 
     private const string InstanceSubject = "instance/";
 
-    /// <summary>The first record of a job. Its first step is taken with it.</summary>
+    /// <summary>Returns the first record of a job, which already includes the result of its first step.</summary>
     public static JobChange Start(Job job, StepInput input) => Next(job, input) ?? new JobChange(job, []);
 
     /// <summary>The next change, or null while there is nothing to change.</summary>
@@ -28,7 +30,7 @@ public static class JobRules
     {
         if (job.State == JobState.Halted && IsLost(job, input))
         {
-            // A person can do no more for it than to let it end.
+            // An operator could only let this job end, so it ends without approval.
             return Next(Approve(job), input) is { Job.IsOpen: false } end ? end : null;
         }
 
@@ -39,27 +41,27 @@ public static class JobRules
 
         if (Kinds.FirstOrDefault(kind => kind.Name == job.Kind) is not { } kind || IndexOf(kind, job.Step) is not (>= 0 and var at))
         {
-            return Changed(job, StepResult.Wait($"this leader's version of pryvd does not know the step {job.Step} of a job {job.Kind}; it waits for a newer one"));
+            return Changed(job, StepResult.Wait($"this leader's version of pryvd does not know step {job.Step} of a {job.Kind} job; waiting for a leader with a newer version"));
         }
 
         return job.State == JobState.Running ? Forward(kind, at, job, input) : Backward(kind, at, job, input);
     }
 
-    /// <summary>The way back begins; it is gone step by step, as the way on.</summary>
-    /// <param name="isNow">Whether a command that runs for it is stopped, or waited for.</param>
-    /// <returns>Null when the job is past the step that cannot be taken back.</returns>
+    /// <summary>Starts the rollback. Steps are undone one at a time, in reverse order.</summary>
+    /// <param name="isNow">True to stop a command that is running for the job, false to wait for it.</param>
+    /// <returns>Null if the job is at a step that cannot be rolled back.</returns>
     public static Job? Cancel(Job job, bool isNow) =>
         Kinds.FirstOrDefault(kind => kind.Name == job.Kind)?.Steps.Any(step => step.Name == job.Step && step.IsFinal) == true
             ? null
             : job with { State = JobState.Cancelling, Message = "", Work = job.Work is { } work ? work with { Stop = work.Stop || isNow } : null };
 
-    /// <summary>A job that waits for a person goes on. What had failed is tried again.</summary>
+    /// <summary>Resumes a job that is waiting for an operator. Failed work is retried.</summary>
     public static Job Approve(Job job) => job.With(job.State == JobState.Halted ? Again : Approved, "yes") with { State = JobState.Running, Message = "" };
 
-    /// <summary>What a job has to itself names an instance so.</summary>
+    /// <summary>Returns the job subject that reserves an instance for one job.</summary>
     public static string SubjectOf(InstanceId instance) => $"{InstanceSubject}{instance}";
 
-    /// <summary>The instance that a subject names; null for anything else.</summary>
+    /// <summary>Returns the instance that a subject names, or null for other kinds of subject.</summary>
     public static InstanceId? InstanceOf(string subject) =>
         subject.StartsWith(InstanceSubject, StringComparison.Ordinal) && InstanceId.TryParse(subject[InstanceSubject.Length..], out var instance) ? instance : null;
 
@@ -87,14 +89,16 @@ public static class JobRules
         return JobPreemption.Abandon(state, job) ?? (job.Work is null or { Stop: true } ? job : Cancel(job, isNow));
     }
 
-    /// <summary>Instances that nobody else starts, stops or moves now, and the job that holds each.</summary>
+    /// <summary>
+    /// Returns the instances that are locked by a job, with that job. Nothing else may start, stop or move them.
+    /// </summary>
     public static IReadOnlyDictionary<InstanceId, Job> Held(ClusterState state) => state.Jobs.Values
         .Where(job => job is { IsOpen: true, State: not JobState.Cancelling })
         .SelectMany(job => Kinds.FirstOrDefault(kind => kind.Name == job.Kind)?.Steps.FirstOrDefault(step => step.Name == job.Step)?.HeldOf(job) ?? [], (job, subject) => (Instance: InstanceOf(subject), Job: job))
         .Where(held => held.Instance is not null)
         .ToDictionary(held => held.Instance!.Value, held => held.Job);
 
-    /// <summary>Whether an instance on which it works was on a node that left the cluster.</summary>
+    /// <summary>Whether one of the job's instances was on a node that has been removed from the cluster.</summary>
     private static bool IsLost(Job job, StepInput input) =>
         job.Subjects.Select(InstanceOf).OfType<InstanceId>().Select(input.State.Running.Assignments.Find).OfType<Assignment>().Any(held => input.IsGone(held.Node));
 
@@ -115,7 +119,9 @@ public static class JobRules
         };
     }
 
-    /// <summary>The step that follows begins in the same change, unless it has to see first what this one did to nodes.</summary>
+    /// <summary>
+    /// The next step starts within the same change, unless it first has to see this step's changes to nodes, instances or users.
+    /// </summary>
     private static JobChange Follow(Job job, StepResult result, StepInput input) =>
         result.Nodes.Count + result.Instances.Count + result.Users.Count == 0 && Next(job, input with { Waited = TimeSpan.Zero }) is { NeedsOtherLeader: false } more ? more : Change(job, result);
 
@@ -123,9 +129,18 @@ public static class JobRules
     {
         var result = kind.Steps[at].Back?.Invoke(job, input) ?? StepResult.Done();
         var next = result.Job ?? job;
-        return result.Turn == StepTurn.Wait ? Changed(next, result)
-            : at > 0 ? Change(next with { Step = kind.Steps[at - 1].Name, Message = job[Failure] }, result)
-            : job[Failure].Length > 0 ? Change(next.With(Failure, "") with { State = JobState.Failed, Message = job[Failure], Work = null }, result)
+        if (result.Turn == StepTurn.Wait)
+        {
+            return Changed(next, result);
+        }
+
+        if (at > 0)
+        {
+            return Change(next with { Step = kind.Steps[at - 1].Name, Message = job[Failure] }, result);
+        }
+
+        return job[Failure].Length > 0
+            ? Change(next.With(Failure, "") with { State = JobState.Failed, Message = job[Failure], Work = null }, result)
             : Change(next with { State = JobState.Cancelled, Message = result.Message, Work = null }, result);
     }
 
@@ -133,7 +148,9 @@ public static class JobRules
 
     private static JobChange Change(Job job, StepResult result) => new(job, [.. result.Nodes]) { Instances = [.. result.Instances], Users = [.. result.Users], Saved = result.Saved };
 
-    /// <summary>What a job waits for is recorded when it is something else than before.</summary>
+    /// <summary>
+    /// A waiting job is written only if its record or its message has changed, or if the step changes something else.
+    /// </summary>
     private static JobChange? Changed(Job job, StepResult result) =>
         result.Job is not null || result.Nodes.Count + result.Instances.Count + result.Users.Count > 0 || Clip.To(result.Message, Job.MaxMessage) != job.Message
             ? Change(job with { Message = result.Message }, result)
@@ -142,20 +159,28 @@ public static class JobRules
     private static int IndexOf(JobKind kind, string step) => kind.Steps.Select(item => item.Name).ToList().IndexOf(step);
 }
 
-/// <summary>A kind of job: a short list of steps, in a file of its own.</summary>
+/// <summary>A kind of job, defined as a short list of steps. Each kind has its own source file.</summary>
 public sealed record JobKind(string Name, IReadOnlyList<JobStep> Steps);
 
 /// <summary>
-/// One step. Both ways are looked at again and again, also by a leader that has just begun, until they say that they are done. So they decide from the
-/// job and the state alone, and asking twice does no harm.
+/// One step of a job. Both functions are polled until they report completion, possibly by a newly elected leader. They must
+/// therefore be idempotent and depend only on the job and the state.
 /// </summary>
-/// <param name="Name">As <c>job show</c> prints it.</param>
-/// <param name="Do">Goes on.</param>
-/// <param name="Back">Takes back what the step did, or began to do; null where there is nothing to take back.</param>
-/// <param name="IsFinal">From here on the job cannot be cancelled.</param>
-/// <param name="Holds">Nobody else starts, stops or moves the instances that are its subjects meanwhile.</param>
-/// <param name="HoldsOthers">The same for all but the first.</param>
+/// <param name="Name">The name that <c>job show</c> prints.</param>
+/// <param name="Do">Performs the step.</param>
+/// <param name="Back">Undoes the step, even if it was only partly done. Null if there is nothing to undo.</param>
+/// <param name="IsFinal">From this step on, the job cannot be cancelled.</param>
+/// <param name="Holds">During this step, nothing else may start, stop or move the job's instances.</param>
+/// <param name="HoldsOthers">Locks all of the job's instances except the first.</param>
 public sealed record JobStep(string Name, Func<Job, StepInput, StepResult> Do, Func<Job, StepInput, StepResult>? Back = null, bool IsFinal = false, bool Holds = false, bool HoldsOthers = false)
 {
-    public IEnumerable<string> HeldOf(Job job) => Holds ? job.Subjects : HoldsOthers ? job.Subjects.Skip(1) : [];
+    public IEnumerable<string> HeldOf(Job job)
+    {
+        if (Holds)
+        {
+            return job.Subjects;
+        }
+
+        return HoldsOthers ? job.Subjects.Skip(1) : [];
+    }
 }

@@ -2,17 +2,17 @@ using System.Globalization;
 
 namespace Pryvd.Operations;
 
-/// <summary>Pieces of messages.</summary>
+/// <summary>Formatting helpers for job messages.</summary>
 internal static class JobText
 {
     private const int MostNamed = 5;
 
-    /// <summary>Seconds, or minutes where they say as much.</summary>
+    /// <summary>Formats a duration in minutes if it is a whole number of minutes, otherwise in seconds.</summary>
     public static string Time(TimeSpan time) => time.TotalMinutes >= 1 && time.Seconds == 0
         ? string.Create(CultureInfo.InvariantCulture, $"{time.TotalMinutes:0} min")
         : string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.###} s");
 
-    /// <summary>The first few, and how many more there are.</summary>
+    /// <summary>Lists the first few names, followed by the number of remaining ones.</summary>
     public static string Names(IReadOnlyList<string> names) =>
         string.Join(", ", names.Take(MostNamed)) + (names.Count > MostNamed ? $" and {names.Count - MostNamed} more" : "");
 }

@@ -3,9 +3,9 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
 
-/// <summary>A request of the API that starts an operation.</summary>
-/// <param name="Method">Its full name.</param>
-/// <param name="Cause">For the history, where people give no reason.</param>
-/// <param name="Subject">For the audit log. It refuses what nobody can mean.</param>
-/// <param name="JobOf">On the leader: the job. It refuses what cannot be now.</param>
+/// <summary>An API request that starts an operation.</summary>
+/// <param name="Method">Full name of the RPC method.</param>
+/// <param name="Cause">The cause that the history shows if the caller gives no reason.</param>
+/// <param name="Subject">Returns the subject for the audit log, and rejects malformed requests.</param>
+/// <param name="JobOf">Creates the job on the leader, and rejects requests that the current state does not allow.</param>
 internal sealed record StartRequest<T>(string Method, string Cause, Func<T, string> Subject, Func<ClusterState, T, Job> JobOf);

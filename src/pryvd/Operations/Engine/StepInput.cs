@@ -5,58 +5,59 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
 
-/// <summary>What a step decides from, beside its job.</summary>
+/// <summary>The inputs of a step, other than the job itself.</summary>
 public sealed record StepInput
 {
     public required ClusterState State { get; init; }
 
-    /// <summary>For how long this leader has seen the job as it is now.</summary>
+    /// <summary>Time since this leader first saw the job in its current form.</summary>
     public TimeSpan Waited { get; init; }
 
-    /// <summary>The cluster's time, which all leaders have in common.</summary>
+    /// <summary>The cluster time, which is consistent across leaders.</summary>
     public long NowMs { get; init; }
 
-    /// <summary>The node that leads.</summary>
     public NodeId Leader { get; init; }
 
-    /// <summary>Whether it can still try to let another node lead.</summary>
+    /// <summary>Whether the leader may still try to transfer leadership to another node.</summary>
     public bool MayHandOver { get; init; }
 
-    /// <summary>Components that need not be well.</summary>
+    /// <summary>Components whose health is ignored.</summary>
     public IReadOnlyCollection<string> Ignored { get; init; } = [];
 
-    /// <summary>Whether a node reported lately and has the whole state.</summary>
+    /// <summary>Whether a node has reported recently and has caught up with the state.</summary>
     public Func<NodeId, bool> Hears { get; init; } = _ => false;
 
-    /// <summary>Whether what is recorded of an instance is what its node says now.</summary>
+    /// <summary>Whether the recorded status of an instance matches its node's latest report.</summary>
     public Func<Assignment, bool> HasTold { get; init; } = _ => false;
 
-    /// <summary>Whether an instance that shall not run is known not to, and cannot start again.</summary>
+    /// <summary>Whether an instance that should be stopped is known to have stopped and cannot start again.</summary>
     public Func<Assignment, bool> HasStopped { get; init; } = _ => false;
 
-    /// <summary>How far a copy of an instance is; null when it has not said it.</summary>
+    /// <summary>Returns the replication position of an instance, or null if it has not reported one.</summary>
     public Func<Assignment, Position?> PositionOf { get; init; } = _ => null;
 
-    /// <summary>What is said of the standby of an instance; null where there is none.</summary>
+    /// <summary>Returns the reported status of an instance's standby, or null if there is none.</summary>
     public Func<Assignment, StandbyCopy?> StandbyOf { get; init; } = _ => null;
 
-    /// <summary>Whether an instance whose node is dead has ended for certain.</summary>
+    /// <summary>Whether an instance on a dead node is certain to have stopped.</summary>
     public Func<Assignment, bool> HasEnded { get; init; } = _ => false;
 
-    /// <summary>The instance that has the data of a user, by component and key; null for nobody who is known.</summary>
+    /// <summary>Returns the instance that holds a user's data, by component and user key, or null for an unknown user.</summary>
     public Func<string, string, InstanceId?> HomeOf { get; init; } = (_, _) => null;
 
-    /// <summary>Where an instance can move to: the node that is asked for, or the best one.</summary>
-    public Func<Assignment, NodeId?, Destination> DestinationOf { get; init; } = (_, _) => Destination.None("nobody knows the nodes yet");
+    /// <summary>Returns the destination for moving an instance: the requested node, or otherwise the best one.</summary>
+    public Func<Assignment, NodeId?, Destination> DestinationOf { get; init; } = (_, _) => Destination.None("the state of the nodes is not known yet");
 
-    /// <summary>What a node said of work; null when it has said nothing yet. A node that was taken out of the cluster never will.</summary>
+    /// <summary>
+    /// Returns the result that a node reported for its work, or null if there is none yet. Work on a removed node counts as lost.
+    /// </summary>
     public Func<JobWork, WorkResult?> ResultOf
     {
-        get => work => IsGone(work.Node) ? new WorkResult(work.Id, WorkState.Lost, "its node was taken out of the cluster") : field(work);
+        get => work => IsGone(work.Node) ? new WorkResult(work.Id, WorkState.Lost, "its node was removed from the cluster") : field(work);
         init;
     } = _ => null;
 
-    /// <summary>Whether a node was taken out of the cluster. It never comes back.</summary>
+    /// <summary>Whether a node was removed from the cluster. Removal is permanent.</summary>
     public bool IsGone(NodeId node) => State.Nodes.Find(node) is null or { IsGone: true };
 
     /// <summary>Whether the instance was deleted or scaled away, so that no node can be given its home.</summary>
@@ -64,7 +65,7 @@ public sealed record StepInput
         State.Running.Components.GetValueOrDefault(held.Instance.Component) is not { Deleting: false } component
         || !component.Spec.Has(held.Instance);
 
-    /// <summary>What a step wants of an instance, decided from the records that it sees.</summary>
+    /// <summary>Creates a decision about an instance. It carries the versions of the records that the step saw.</summary>
     public JobDecision Wish(Assignment held, string action, string reason) => new(held.Instance, action, reason)
     {
         ComponentVersion = State.Running.Components[held.Instance.Component].Version,
@@ -76,10 +77,10 @@ public sealed record StepInput
         DataHistories.AreKnown(State) ? [Wish(held, JobDecision.Replace, reason)] : [];
 }
 
-/// <summary>Where an instance can go now, or why it cannot.</summary>
-/// <param name="Node">Null when there is a problem.</param>
-/// <param name="Ports">The numbers of its ports there.</param>
-/// <param name="Problem">For people; empty for none.</param>
+/// <summary>The node that an instance can move to, or the reason why it cannot move.</summary>
+/// <param name="Node">Null if there is an error.</param>
+/// <param name="Ports">The instance's port numbers on that node.</param>
+/// <param name="Problem">An error message, or empty.</param>
 public sealed record Destination(Node? Node, IReadOnlyDictionary<string, int> Ports, string Problem)
 {
     public static Destination None(string problem) => new(null, new SortedDictionary<string, int>(StringComparer.Ordinal), problem);

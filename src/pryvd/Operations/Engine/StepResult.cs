@@ -3,26 +3,26 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
 
-/// <summary>What a look at a step says.</summary>
-/// <param name="Message">For people.</param>
+/// <summary>The result of evaluating a step once.</summary>
+/// <param name="Message">Status text for the operator.</param>
 public sealed record StepResult(StepTurn Turn, string Message)
 {
-    /// <summary>The job with the values and the work that it has from now on; null where they stay as they are.</summary>
+    /// <summary>The job with its updated values and work, or null if they are unchanged.</summary>
     public Job? Job { get; init; }
 
-    /// <summary>Done to nodes in the same moment.</summary>
+    /// <summary>Node changes that are applied atomically with the step.</summary>
     public IReadOnlyList<NodeWish> Nodes { get; init; } = [];
 
-    /// <summary>Done to instances in the same moment.</summary>
+    /// <summary>Instance changes that are applied atomically with the step.</summary>
     public IReadOnlyList<JobDecision> Instances { get; init; } = [];
 
-    /// <summary>Users that get another home in the same moment.</summary>
+    /// <summary>Users that get a new home atomically with the step.</summary>
     public IReadOnlyList<UserWish> Users { get; init; } = [];
 
-    /// <summary>Instances, or the cluster, of which there is a new backup.</summary>
+    /// <summary>Subjects (instances or the cluster) that have a new backup.</summary>
     public ImmutableArray<string> Saved { get; init; } = [];
 
-    /// <summary>The step that follows; null for the next one of the list.</summary>
+    /// <summary>The step to continue with, or null for the next one in the list.</summary>
     public string? Then { get; init; }
 
     public static StepResult Done(string message = "") => new(StepTurn.Done, message);
@@ -34,27 +34,27 @@ public sealed record StepResult(StepTurn Turn, string Message)
 
 public enum StepTurn
 {
-    /// <summary>The next step follows.</summary>
+    /// <summary>The job continues with the next step.</summary>
     Done,
 
-    /// <summary>It is looked at again.</summary>
+    /// <summary>The step is evaluated again later.</summary>
     Wait,
 
-    /// <summary>A person has to approve first.</summary>
+    /// <summary>An operator has to approve first.</summary>
     Ask,
 
-    /// <summary>It is looked at again by another leader.</summary>
+    /// <summary>Leadership is transferred, and the new leader evaluates the step again.</summary>
     HandOver,
 
-    /// <summary>It failed; a person decides whether it is tried again.</summary>
+    /// <summary>The step failed. An operator decides whether to retry it.</summary>
     Halt,
 
-    /// <summary>It failed; what was done is taken back step by step, and then the job has failed.</summary>
+    /// <summary>The step failed. The job is rolled back step by step and then marked as failed.</summary>
     TakeBack,
 
-    /// <summary>The job has come to its end, whatever steps follow in the list.</summary>
+    /// <summary>The job is complete. Any remaining steps are skipped.</summary>
     End,
 
-    /// <summary>The job ends here: there is nothing that it could go on with.</summary>
+    /// <summary>The job cannot continue and fails without a rollback.</summary>
     Fail,
 }

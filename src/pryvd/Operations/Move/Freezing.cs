@@ -4,13 +4,15 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
 
-/// <summary>Steps that hold the writes of the job's instance by its hooks, and let them go again whatever became of the job.</summary>
+/// <summary>
+/// Steps that freeze the writes of the job's instance with its hooks, and thaw them whether or not the job succeeds.
+/// </summary>
 internal static class Freezing
 {
     private const string Frozen = "frozen";
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
-    /// <summary>Nobody writes where nothing runs.</summary>
+    /// <summary>Does nothing if the instance is not running, because nothing writes then.</summary>
     public static StepResult Freeze(Job job, StepInput input)
     {
         if (Held(job, input) is not { } held || !held.Spec.Hooks.ContainsKey(HookNames.Freeze) || (job.Work is null && !Runs(input, held)))
@@ -22,7 +24,7 @@ internal static class Freezing
         return result.Turn == StepTurn.Halt ? StepResult.TakeBack(result.Message) : result;
     }
 
-    /// <summary>Wherever the instance is by now, as soon as it runs there.</summary>
+    /// <summary>Thaws the instance on its current node, as soon as it runs there.</summary>
     public static StepResult Thaw(Job job, StepInput input)
     {
         var done = StepResult.Done(job.Message) with { Job = job.With(Frozen, "") with { Work = null } };
@@ -43,7 +45,7 @@ internal static class Freezing
 
         return Run(job, input, held.Node, HookNames.Thaw) switch
         {
-            { Turn: StepTurn.Halt } failed => done with { Message = $"{job.Message}; {held.Instance} may still refuse writes: {failed.Message}. 'pryvd component restart {held.Instance}' ends that" },
+            { Turn: StepTurn.Halt } failed => done with { Message = $"{job.Message}; {held.Instance} may still refuse writes: {failed.Message}. 'pryvd component restart {held.Instance}' fixes that" },
             { Turn: StepTurn.Done } => done,
             var wait => wait with { Message = job.Message },
         };

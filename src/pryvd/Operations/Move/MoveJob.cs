@@ -6,24 +6,25 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Moves an instance to another node together with its data, if it keeps any (S1). The home is copied while the instance runs, and what changed meanwhile once more
-/// after it has stopped. Then one entry gives the home away (invariant 11); until that, everything can be taken back.
+/// Moves an instance to another node, together with its data if it has any (S1). The home is copied while the instance runs, and
+/// the remaining changes are copied after it has stopped. A single log entry then reassigns the home (invariant 11). Until that
+/// entry, everything can be rolled back.
 /// </summary>
 public static class MoveJob
 {
-    /// <summary>Of the work that copies after the instance has stopped.</summary>
+    /// <summary>Command of the work that makes the final copy after the instance has stopped.</summary>
     public const string Last = "last";
 
-    /// <summary>Bytes a second; absent for no limit.</summary>
+    /// <summary>Job value: the bandwidth limit in bytes per second, or absent for no limit.</summary>
     public const string Limit = "limit";
 
     /// <inheritdoc cref="Job.Keep"/>
     public const string Keep = Job.Keep;
 
-    /// <summary>Compares all data of both nodes once more before the instance stops.</summary>
+    /// <summary>Job value: compare all data on both nodes once more before the instance stops.</summary>
     public const string Verify = "verify";
 
-    /// <summary>The instance may go where its component does not let it go by itself.</summary>
+    /// <summary>Job value: the instance may move outside the area that its component restricts it to.</summary>
     public const string MayLeave = "may_leave";
 
     private const string Name = "move";
@@ -31,10 +32,10 @@ public static class MoveJob
     private const string To = "to";
     private const string Yes = "yes";
 
-    /// <summary>A node that does not answer may be restarting. The copy goes on when it is back.</summary>
+    /// <summary>An unresponsive node may be restarting. The copy resumes if it is back within this time.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(30);
 
-    /// <summary>The same while the instance does not run.</summary>
+    /// <summary>Timeout for an unresponsive node while the instance is stopped.</summary>
     private static readonly TimeSpan ShortPatience = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(5);
@@ -50,8 +51,8 @@ public static class MoveJob
         new("thaw", Freezing.Thaw, IsFinal: true),
     ]);
 
-    /// <param name="to">Name of the node; null for the best one.</param>
-    /// <param name="values">What was asked for, under the names above.</param>
+    /// <param name="to">Name of the target node, or null for the best one.</param>
+    /// <param name="values">The requested options, keyed by the constants of this class.</param>
     public static Job Of(InstanceId instance, string? to, params ReadOnlySpan<(string Name, string Value)> values)
     {
         var job = new Job
@@ -69,19 +70,21 @@ public static class MoveJob
         return job;
     }
 
-    /// <summary>Whether the job is at a step in which the source reads no more than what is complete.</summary>
+    /// <summary>Whether the job is at the final copy, for which the source waits until the instance has stopped.</summary>
     public static bool IsLast(Job job) => job is { Step: "switch", State: JobState.Running };
 
-    /// <summary>The instance that a job moves from one node to another; null where it does not.</summary>
+    /// <summary>Returns the instance that the job moves between the two nodes, or null if it is not such a move.</summary>
     public static InstanceId? Moved(ClusterState state, Job job, NodeId from, NodeId to) =>
         job.Kind == Name && state.Nodes.FindLiving(job[From])?.Id == from && state.Nodes.FindLiving(job[To])?.Id == to ? InstanceOf(job) : null;
 
     public static InstanceId InstanceOf(Job job) => JobRules.InstanceOf(job.Subjects[0])!.Value;
 
-    /// <summary>The node that a job copies from; null when it left the cluster.</summary>
+    /// <summary>Returns the node that the job copies from, or null if that node has left the cluster.</summary>
     public static Node? SourceOf(ClusterState state, Job job) => state.Nodes.FindLiving(job[From]);
 
-    /// <summary>The instance as a destination is looked for.</summary>
+    /// <summary>
+    /// Returns the assignment to find a destination for, without its location constraint if the job lifts that.
+    /// </summary>
     public static Assignment Bound(Job job, Assignment held) => job[MayLeave].Length == 0 ? held : held with { Spec = held.Spec with { StaysIn = "" } };
 
     private static StepResult Check(Job job, StepInput input)
@@ -89,18 +92,40 @@ public static class MoveJob
         var instance = InstanceOf(job);
         if (input.State.Running.Assignments.Find(instance) is not { } held)
         {
-            return Fail($"there is no {instance}; 'pryvd component list' shows what there is");
+            return Fail($"{instance} does not exist; 'pryvd component list' shows all instances");
         }
 
         var (from, wanted) = (input.State.Nodes.Find(held.Node), job[To].Length == 0 ? null : input.State.Nodes.FindLiving(job[To]));
-        var problem = LostHome.IsHomeGone(input.State, held) ? LostHome.Why(input.State, held)
-            : from is null || !input.Hears(held.Node) ? $"its node {from?.Name ?? held.Node.Value}, where it is, does not answer"
-            : input.State.Running.StatusOf(held) is { State: InstanceState.DataLost } lost ? $"its data is lost: {lost.Detail}"
-            : held.Spec.OnEachNode ? $"{held.Instance.Component} has an instance on each node, and this one stays with {from.Name}"
-            : held is { Wanted: true, Spec.Schedule: not null } ? "its run is under way; it can move when that has ended"
-            : wanted is null && job[To].Length > 0 ? $"there is no node {job[To]}"
-            : wanted?.Id == held.Node ? $"it is there already"
-            : null;
+        string? problem = null;
+        if (LostHome.IsHomeGone(input.State, held))
+        {
+            problem = LostHome.Why(input.State, held);
+        }
+        else if (from is null || !input.Hears(held.Node))
+        {
+            problem = $"its current node {from?.Name ?? held.Node.Value} does not answer";
+        }
+        else if (input.State.Running.StatusOf(held) is { State: InstanceState.DataLost } lost)
+        {
+            problem = $"its data is lost: {lost.Detail}";
+        }
+        else if (held.Spec.OnEachNode)
+        {
+            problem = $"{held.Instance.Component} has an instance on each node, and this one stays with {from.Name}";
+        }
+        else if (held is { Wanted: true, Spec.Schedule: not null })
+        {
+            problem = "its scheduled run is in progress; it can move when the run has finished";
+        }
+        else if (wanted is null && job[To].Length > 0)
+        {
+            problem = $"there is no node {job[To]}";
+        }
+        else if (wanted?.Id == held.Node)
+        {
+            problem = "it is already on that node";
+        }
+
         var destination = problem is null ? input.DestinationOf(Bound(job, held), wanted?.Id) : Destination.None(problem);
         return destination.Node is { } to ? StepResult.Done() with { Job = job.With(From, from!.Name).With(To, to.Name) } : Fail($"{instance} was not moved: {destination.Problem}");
     }
@@ -113,9 +138,12 @@ public static class MoveJob
         }
 
         var result = WorkStep.Do(job, input, new JobWork { Node = target.Id, Action = JobWork.Copy }, "the copy", TimeSpan.MaxValue);
-        return result.Turn == StepTurn.Halt ? StepResult.TakeBack(result.Message)
-            : result.Turn == StepTurn.Wait && input.Waited > Patience && !(input.Hears(target.Id) && input.Hears(held.Node)) ? StepResult.TakeBack($"one of the nodes {job[From]} and {job[To]} has not answered for {Patience.TotalMinutes:0} minutes")
-            : result;
+        return result.Turn switch
+        {
+            StepTurn.Halt => StepResult.TakeBack(result.Message),
+            StepTurn.Wait when input.Waited > Patience && !(input.Hears(target.Id) && input.Hears(held.Node)) => StepResult.TakeBack($"one of the nodes {job[From]} and {job[To]} has not answered for {Patience.TotalMinutes:0} minutes"),
+            _ => result,
+        };
     });
 
     private static StepResult Switch(Job job, StepInput input) => With(job, input, (held, target) =>
@@ -123,14 +151,19 @@ public static class MoveJob
         var isAway = input.Waited > ShortPatience && !(input.Hears(target.Id) && input.Hears(held.Node));
         if (!held.Spec.KeepsData)
         {
-            return !held.Wanted && input.HasStopped(held) ? Give(job, input, held, target)
-                : isAway ? Away(job)
-                : StepResult.Wait($"{held.Instance} stops") with { Instances = held.Wanted ? [Stop(job, input, held, target)] : [] };
+            if (!held.Wanted && input.HasStopped(held))
+            {
+                return Give(job, input, held, target);
+            }
+
+            return isAway
+                ? Away(job)
+                : StepResult.Wait($"stopping {held.Instance}") with { Instances = held.Wanted ? [Stop(job, input, held, target)] : [] };
         }
 
         if (job.Work is not { } work)
         {
-            return StepResult.Wait($"{held.Instance} stops, and what changed since is copied") with
+            return StepResult.Wait($"stopping {held.Instance} and copying the remaining changes") with
             {
                 Job = job with { Work = new JobWork { Node = target.Id, Action = JobWork.Copy, Command = Last } },
                 Instances = held.Wanted ? [Stop(job, input, held, target)] : [],
@@ -139,9 +172,9 @@ public static class MoveJob
 
         return input.ResultOf(work) switch
         {
-            { State: WorkState.Done } when held.Changed.Value > work.Given => StepResult.Wait("it was changed meanwhile, so its data is looked at again") with { Job = job with { Work = null } },
+            { State: WorkState.Done } when held.Changed.Value > work.Given => StepResult.Wait("the instance changed in the meantime, so its data is compared again") with { Job = job with { Work = null } },
             { State: WorkState.Done } when input.HasStopped(held) => Give(job, input, held, target),
-            { State: WorkState.Failed or WorkState.Lost } failed => StepResult.TakeBack($"the last copy on {target.Name} failed: {failed.Detail}"),
+            { State: WorkState.Failed or WorkState.Lost } failed => StepResult.TakeBack($"the final copy on {target.Name} failed: {failed.Detail}"),
             _ when isAway => Away(job),
             _ => StepResult.Wait(job.Message),
         };
@@ -156,7 +189,7 @@ public static class MoveJob
         var destination = input.DestinationOf(Bound(job, held), target.Id);
         return destination.Node is null
             ? StepResult.TakeBack(destination.Problem)
-            : StepResult.Done($"{held.Instance} starts on {target.Name}") with
+            : StepResult.Done($"starting {held.Instance} on {target.Name}") with
             {
                 Job = job with { Work = null },
                 Instances = [input.Wish(held, JobDecision.Move, $"moved here{(held.Spec.KeepsData ? " with its data" : "")} by job {job.Id}: {job.Cause}") with { Node = target.Id, Ports = destination.Ports, NodeChanged = target.Changed }],
@@ -168,34 +201,50 @@ public static class MoveJob
         var instance = InstanceOf(job);
         if (input.State.Running.Assignments.Find(instance) is not { } held || (held.Spec.KeepsData ? held.HomeJob != job.Id : input.State.Nodes.Find(held.Node)?.Name != job[To]))
         {
-            return new StepResult(StepTurn.End, $"{instance} was moved to {job[To]}, and somebody has changed it since");
+            return new StepResult(StepTurn.End, $"{instance} was moved to {job[To]}, but has been changed since");
         }
 
         if (input.IsGone(held.Node))
         {
-            return Fail($"{instance} had just been moved to {job[To]}, which was taken out of the cluster. {LostHome.Former(input.State, held)}".TrimEnd());
+            return Fail($"{instance} had just been moved to {job[To]}, which was removed from the cluster. {LostHome.Former(input.State, held)}".TrimEnd());
         }
 
         var former = !held.Spec.KeepsData ? ""
             : job[Keep] == "0" && held.Wanted ? $"; what {job[From]} had is deleted there"
             : $"; what {job[From]} had is kept there for a while, in homes/{instance}.moved-{job.Id}";
         var status = input.State.Running.StatusOf(held);
-        return !held.Wanted ? StepResult.Done($"{instance} is on {job[To]}, and does not run now, as before{former}")
-            : input.State.Running.IsServing(held) || RunOnce.IsDone(held, status) ? StepResult.Done($"{instance} runs on {job[To]}{former}")
-            : status?.State is InstanceState.CrashLoop or InstanceState.DataLost || input.Waited > StartPatience
-                ? Fail($"{instance} is on {job[To]}{(held.Spec.KeepsData ? " with its data" : "")}, but does not run well there: {status?.Detail ?? "its node says nothing"}. 'pryvd component move {instance} --to {job[From]}' brings it back")
+        if (!held.Wanted)
+        {
+            return StepResult.Done($"{instance} is on {job[To]} and is stopped, as it was before{former}");
+        }
+
+        if (input.State.Running.IsServing(held) || RunOnce.IsDone(held, status))
+        {
+            return StepResult.Done($"{instance} runs on {job[To]}{former}");
+        }
+
+        return status?.State is InstanceState.CrashLoop or InstanceState.DataLost || input.Waited > StartPatience
+            ? Fail($"{instance} is on {job[To]}{(held.Spec.KeepsData ? " with its data" : "")}, but is not healthy there: {status?.Detail ?? "its node has reported nothing"}. 'pryvd component move {instance} --to {job[From]}' moves it back")
             : StepResult.Wait(job.Message);
     }
 
-    /// <summary>What is moved, and where to; nothing goes on where one of both is gone.</summary>
+    /// <summary>Runs a step with the job's assignment and target node. Rolls back if either no longer exists.</summary>
     private static StepResult With(Job job, StepInput input, Func<Assignment, Node, StepResult> step)
     {
         var running = input.State.Running;
-        return running.Assignments.Find(InstanceOf(job)) is not { } held || running.Components[held.Instance.Component] is var component && (component.Deleting || !component.Spec.Has(held.Instance))
-            ? StepResult.TakeBack($"{InstanceOf(job)} is not wanted any more")
-            : SourceOf(input.State, job)?.Id != held.Node ? StepResult.TakeBack($"{held.Instance} is not on {job[From]} any more")
-            : input.State.Nodes.FindLiving(job[To]) is { } target ? step(held, target)
-            : StepResult.TakeBack($"node {job[To]} does not belong to the cluster any more");
+        if (running.Assignments.Find(InstanceOf(job)) is not { } held || running.Components[held.Instance.Component] is var component && (component.Deleting || !component.Spec.Has(held.Instance)))
+        {
+            return StepResult.TakeBack($"{InstanceOf(job)} is no longer part of its component");
+        }
+
+        if (SourceOf(input.State, job)?.Id != held.Node)
+        {
+            return StepResult.TakeBack($"{held.Instance} is no longer on {job[From]}");
+        }
+
+        return input.State.Nodes.FindLiving(job[To]) is { } target
+            ? step(held, target)
+            : StepResult.TakeBack($"node {job[To]} no longer belongs to the cluster");
     }
 
     private static StepResult Fail(string message) => new(StepTurn.Fail, message);

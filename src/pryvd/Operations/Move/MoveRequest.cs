@@ -8,7 +8,10 @@ using Node = Pryvd.Model.Node;
 
 namespace Pryvd.Operations;
 
-/// <summary>From the request to move an instance to its job. What can be said at once is; the rest is the job's first step.</summary>
+/// <summary>
+/// Turns a request to move an instance into a job. Errors that are obvious are rejected here, and the job's first step checks the
+/// rest.
+/// </summary>
 internal static class MoveRequest
 {
     private const long MostKeptMs = 366L * 24 * 3_600 * 1_000;
@@ -20,7 +23,7 @@ internal static class MoveRequest
         Requested.Instance(request.Instance);
         if (request.Limit < 0 || request.KeepMs is < 0 or > MostKeptMs)
         {
-            throw Errors.Invalid("A limit is a number of bytes a second, and former data is kept for 0 to 366 days.");
+            throw Errors.Invalid("The limit must be a number of bytes per second, and old data can be kept for 0 to 366 days.");
         }
 
         return $"{request.Instance} to {(request.To.Length > 0 ? request.To : "another node")}{(request.MayLeave ? ", also out of its place" : "")}";
@@ -30,17 +33,24 @@ internal static class MoveRequest
     {
         _ = SubjectOf(request);
         var instance = Requested.Instance(request.Instance);
-        var held = state.Running.Assignments.Find(instance) ?? throw Errors.NotFound($"There is no instance {instance} on any node; 'pryvd component list' shows those that there are.");
-        var to = request.To.Length == 0 ? null : state.Nodes.FindLiving(request.To) ?? throw Errors.NotFound($"There is no node '{Clip.To(request.To, Names.MaxName)}'; 'pryvd node list' shows those that there are.");
+        var held = state.Running.Assignments.Find(instance) ?? throw Errors.NotFound($"There is no instance {instance} on any node; 'pryvd component list' shows all instances.");
+        var to = request.To.Length == 0 ? null : state.Nodes.FindLiving(request.To) ?? throw Errors.NotFound($"There is no node '{Clip.To(request.To, Names.MaxName)}'; 'pryvd node list' shows all nodes.");
         if (to?.Id == held.Node)
         {
-            throw Errors.Conflict($"{instance} is on node {to.Name} already.");
+            throw Errors.Conflict($"{instance} is already on node {to.Name}.");
         }
 
-        return request.FromStandby ? FailoverJob.Of(instance, request.MachineOff) : request.WithoutData ? RehomeJob.Of(instance, to?.Name).With(MoveJob.MayLeave, request.MayLeave ? "yes" : "") : JobOf(state, held, to, request);
+        if (request.FromStandby)
+        {
+            return FailoverJob.Of(instance, request.MachineOff);
+        }
+
+        return request.WithoutData ? RehomeJob.Of(instance, to?.Name).With(MoveJob.MayLeave, request.MayLeave ? "yes" : "") : JobOf(state, held, to, request);
     }
 
-    /// <summary>A primary gives its role away first, and needs no more than that where the node has another copy already.</summary>
+    /// <summary>
+    /// A primary hands over its role first. If the target node already has a replica, that switchover is all that is needed.
+    /// </summary>
     private static Job JobOf(ClusterState state, Assignment held, Node? to, MoveInstanceRequest request)
     {
         var others = held.Role == InstanceRole.Primary ? Yielding.Others(state, held).ToList() : [];

@@ -5,8 +5,9 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Gives an instance that has lost its data to a living node (S7). Nothing starts there: its home counts as made, so that it is never begun empty unasked
-/// (invariant 11). A backup, a folder or a person's word comes next, as on any node that has lost a home.
+/// Assigns an instance that has lost its data to an active node (S7). The instance does not start there: its home counts as
+/// already created, so it never starts empty without consent (invariant 11). As with any lost home, an operator then supplies a
+/// backup or a folder, or confirms an empty start.
 /// </summary>
 public static class RehomeJob
 {
@@ -15,8 +16,8 @@ public static class RehomeJob
 
     public static readonly JobKind Kind = new(Name, [new("home", Give, Holds: true)]);
 
-    /// <param name="instance">Which has lost its data.</param>
-    /// <param name="to">Name of the node; null for the best one.</param>
+    /// <param name="instance">The instance that has lost its data.</param>
+    /// <param name="to">Name of the target node, or null for the best one.</param>
     public static Job Of(InstanceId instance, string? to) => new Job
     {
         Kind = Name,
@@ -30,7 +31,7 @@ public static class RehomeJob
         var instance = MoveJob.InstanceOf(job);
         if (input.State.Running.Assignments.Find(instance) is not { } held)
         {
-            return Fail($"there is no {instance} any more");
+            return Fail($"{instance} no longer exists");
         }
 
         if (input.IsBeingRemoved(held))
@@ -38,7 +39,7 @@ public static class RehomeJob
             return Fail($"{instance} is being removed");
         }
 
-        // What was stopped for this job says only that.
+        // Once this job has stopped the instance, its status no longer shows the data loss.
         if (held.Wanted && !LostHome.IsHomeGone(input.State, held) && !LostHome.Is(input.State, held))
         {
             return Fail($"{instance} has its data on {input.State.Nodes.Find(held.Node)?.Name}, and stays there");
@@ -46,12 +47,24 @@ public static class RehomeJob
 
         var wanted = job[To].Length == 0 ? null : input.State.Nodes.FindLiving(job[To]);
         var destination = job[To].Length > 0 && wanted is null ? Destination.None($"there is no node {job[To]}") : input.DestinationOf(MoveJob.Bound(job, held), wanted?.Id);
-        return destination.Node is not { } to ? Fail($"{instance} gets no other node: {destination.Problem}")
-            : held.Wanted ? StepResult.Wait($"{instance} leaves its former node") with { Instances = [input.Wish(held, JobDecision.Stop, $"job {job.Id} gives it another node")] }
-            : !input.HasStopped(held) ? StepResult.Wait($"waits until {instance} has ended on its former node for certain")
-            : StepResult.Done($"{instance} is on {to.Name}, still without its data") with
+        if (destination.Node is not { } to)
+        {
+            return Fail($"{instance} cannot be assigned to another node: {destination.Problem}");
+        }
+
+        if (held.Wanted)
+        {
+            return StepResult.Wait($"stopping {instance} on its previous node") with { Instances = [input.Wish(held, JobDecision.Stop, $"job {job.Id} assigns it to another node")] };
+        }
+
+        if (!input.HasStopped(held))
+        {
+            return StepResult.Wait($"waiting until {instance} is certain to have stopped on its previous node");
+        }
+
+        return StepResult.Done($"{instance} is on {to.Name}, still without its data") with
             {
-                Instances = [input.Wish(held, JobDecision.Move, $"came here without its data by job {job.Id}") with { Node = to.Id, Ports = destination.Ports, NodeChanged = to.Changed }],
+                Instances = [input.Wish(held, JobDecision.Move, $"moved here without its data by job {job.Id}") with { Node = to.Id, Ports = destination.Ports, NodeChanged = to.Changed }],
             };
     }
 

@@ -8,18 +8,19 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Brings an instance back to a backup (S5). The copy is fetched beside the home and checked while the instance runs. Only then it stops, and the copy
-/// takes the place of its home. If it does not become healthy, what was there before comes back. Followers begin empty after that, and copy the primary anew.
+/// Restores an instance from a backup (S5). The backup is fetched next to the home and verified while the instance still runs.
+/// Only then is the instance stopped and its home replaced. If it does not become healthy, the previous data is put back. After a
+/// successful restore, followers start empty and copy the primary again.
 /// </summary>
 public static class RestoreJob
 {
-    /// <summary>Of <see cref="JobWork.Put"/>: what was there before takes its place again.</summary>
+    /// <summary>Mode of <see cref="JobWork.Put"/>: puts the previous data back.</summary>
     public const string Back = "back";
 
-    /// <summary>The same, and nothing takes its place.</summary>
+    /// <summary>Mode of <see cref="JobWork.Put"/>: sets the data aside and leaves the home empty.</summary>
     public const string Empty = "empty";
 
-    /// <summary>In the place of a backup: the copy that the standby has from before an update.</summary>
+    /// <summary>Used instead of a backup id to select the copy that the standby has from before an update.</summary>
     public const string Kept = "kept";
 
     private const string Restored = "restored";
@@ -29,10 +30,10 @@ public static class RestoreJob
     private const string Result = "result";
     private const string Emptied = "emptied";
 
-    /// <summary>What people have to know of the data that came back.</summary>
+    /// <summary>Job value: a notice for the operator about the restored data.</summary>
     private const string Notice = "notice";
 
-    /// <summary>Hooks that have run with the data.</summary>
+    /// <summary>Job value: the hooks that have already run on the restored data.</summary>
     private const string Ran = "ran";
 
     /// <summary>The time of the pre-update copy, in cluster time.</summary>
@@ -54,17 +55,17 @@ public static class RestoreJob
         new("start", Start, IsFinal: true, HoldsOthers: true),
         new("follow", Follow, IsFinal: true, HoldsOthers: true),
 
-        // Only when that went wrong.
+        // These steps run only if the restore failed.
         new("stop-again", Stop, IsFinal: true, Holds: true),
         new("put-back", (job, input) => Put(job, input, Back), IsFinal: true, Holds: true),
     ]);
 
-    /// <summary>Only shows that a backup can be brought back.</summary>
+    /// <summary>A job that only verifies that a backup can be restored.</summary>
     public static readonly JobKind Verification = new("verify", [new("fetch", Fetch, WorkStep.Stop)]);
 
-    /// <param name="copies">The instance; of several copies the primary first.</param>
+    /// <param name="copies">The instance, or all its replicas with the primary first.</param>
     /// <param name="copy">Id of the backup.</param>
-    /// <param name="isTest">Whether it is only tried.</param>
+    /// <param name="isTest">True to only verify the backup.</param>
     public static Job Of(IEnumerable<InstanceId> copies, string copy, bool isTest) => new Job
     {
         Kind = (isTest ? Verification : Kind).Name,
@@ -73,11 +74,17 @@ public static class RestoreJob
         Step = Kind.Steps[0].Name,
     }.With(Copy, copy);
 
-    /// <summary>Whether an instance got a backup not long ago, or another node without its data. What lies elsewhere may be newer then.</summary>
+    /// <summary>
+    /// Whether the instance was recently restored, or reassigned without its data. Copies elsewhere may then be newer than its
+    /// current data.
+    /// </summary>
     public static bool IsNew(ClusterState state, InstanceId instance) => state.Jobs.Values.Any(job =>
         job.State == JobState.Done && (job.Kind == Name || job.Kind == RehomeJob.Kind.Name) && job.Subjects.Contains(JobRules.SubjectOf(instance)) && state.TimeMs - state.PastMs(job.ChangedMs) < state.Settings.LeftDataHours * MsOfHour);
 
-    /// <summary>Of which moment the copy from before an update is that a job fetches. Several nodes may have one, from before other updates.</summary>
+    /// <summary>
+    /// Returns the snapshot time of the pre-update copy that a job fetches. Several nodes may have such a copy, from different
+    /// updates.
+    /// </summary>
     public static long MomentOf(Job job) => job.Work?.Command.Split(' ') is [_, var moment, Kept] && long.TryParse(moment, NumberStyles.None, CultureInfo.InvariantCulture, out var momentMs) ? momentMs : 0;
 
     /// <summary>The copy from the catalogue that a job restores. Null for all other jobs.</summary>
@@ -91,11 +98,11 @@ public static class RestoreJob
             var kept = DataReturns.CopyOf(input.State, held, input.StandbyOf(held));
             if (job[Copy] == Kept && (kept?.Node ?? held.Standby) is { } keeper && !input.Hears(keeper))
             {
-                return input.Waited > ShortPatience ? StepResult.TakeBack($"the node that keeps the standby of {held.Instance} does not answer, and may have {NameOf(job)}") : StepResult.Wait($"looks for {NameOf(job)} of {held.Instance}");
+                return input.Waited > ShortPatience ? StepResult.TakeBack($"the node with the standby of {held.Instance} does not answer, and may have {NameOf(job)}") : StepResult.Wait($"looking for {NameOf(job)} of {held.Instance}");
             }
 
             var copy = job[Copy] == Kept ? $"{kept?.MomentMs ?? 0} {Kept}" : job[Copy];
-            return StepResult.Wait($"fetches {NameOf(job)} of {held.Instance} to {name}") with
+            return StepResult.Wait($"fetching {NameOf(job)} of {held.Instance} to {name}") with
             {
                 Job = job with { Work = new JobWork { Node = held.Node, Action = JobWork.Fetch, Command = $"{held.Instance} {copy}" } },
             };
@@ -103,7 +110,7 @@ public static class RestoreJob
 
         return input.ResultOf(work) switch
         {
-            { State: WorkState.Done } result => StepResult.Done($"{NameOf(job)} of {held.Instance} is whole: {result.Detail}") with
+            { State: WorkState.Done } result => StepResult.Done($"{NameOf(job)} of {held.Instance} is complete: {result.Detail}") with
             {
                 Job = job.With(CopyMs, job[Copy] == Kept ? $"{MomentOf(job)}" : "") with { Work = null },
             },
@@ -112,24 +119,33 @@ public static class RestoreJob
         };
     });
 
-    /// <summary>All copies: a follower would take over otherwise, with data that is newer than the backup.</summary>
+    /// <summary>Stops all replicas. Otherwise a follower would take over with data that is newer than the backup.</summary>
     private static StepResult Stop(Job job, StepInput input) => With(job, input, first =>
     {
         var copies = job.Subjects.Select(subject => input.State.Running.Assignments.Find(JobRules.InstanceOf(subject)!.Value)).OfType<Assignment>().ToList();
-        return copies.Exists(copy => copy.Wanted) ? StepResult.Wait($"{first.Instance} stops") with
+        if (copies.Exists(copy => copy.Wanted))
         {
-            Instances = [.. copies.Where(copy => copy.Wanted).Select(copy => input.Wish(copy, JobDecision.Stop, $"job {job.Id} restores {first.Instance}"))],
+            return StepResult.Wait($"stopping {first.Instance}") with
+            {
+                Instances = [.. copies.Where(copy => copy.Wanted).Select(copy => input.Wish(copy, JobDecision.Stop, $"job {job.Id} restores {first.Instance}"))],
+            };
         }
-        : copies.Find(copy => !input.HasStopped(copy)) is not { } running ? StepResult.Done()
-        : job[Why].Length == 0 && input.Waited > ShortPatience && !input.Hears(running.Node) ? StepResult.TakeBack($"{NodeOf(input, running)}, which has {running.Instance}, does not answer")
-        : StepResult.Wait($"waits until {running.Instance} has stopped");
+
+        if (copies.Find(copy => !input.HasStopped(copy)) is not { } running)
+        {
+            return StepResult.Done();
+        }
+
+        return job[Why].Length == 0 && input.Waited > ShortPatience && !input.Hears(running.Node)
+            ? StepResult.TakeBack($"{NodeOf(input, running)}, which has {running.Instance}, does not answer")
+            : StepResult.Wait($"waiting until {running.Instance} has stopped");
     });
 
     private static StepResult Put(Job job, StepInput input, string way) => With(job, input, held =>
     {
         if (job.Work is not { } work)
         {
-            return StepResult.Wait(way == Restored ? $"{NameOf(job)} takes the place of the data" : $"the former data comes back: {job[Why]}") with { Job = job with { Work = WorkOf(held, way) } };
+            return StepResult.Wait(way == Restored ? $"replacing the data with {NameOf(job)}" : $"putting the previous data back: {job[Why]}") with { Job = job with { Work = WorkOf(held, way) } };
         }
 
         var done = job with { Work = null };
@@ -137,9 +153,9 @@ public static class RestoreJob
         return (input.ResultOf(work), way) switch
         {
             ({ State: WorkState.Done } result, Restored) => StepResult.Done() with { Job = done.With(Notice, result.Detail), Instances = replaced },
-            ({ State: WorkState.Done } result, _) => new StepResult(StepTurn.Fail, $"{held.Instance} has its former data again: {job[Why]}{(result.Detail.Length > 0 ? $". {result.Detail}" : "")}") with { Job = done, Instances = replaced },
+            ({ State: WorkState.Done } result, _) => new StepResult(StepTurn.Fail, $"{held.Instance} has its previous data again: {job[Why]}{(result.Detail.Length > 0 ? $". {result.Detail}" : "")}") with { Job = done, Instances = replaced },
             ({ State: WorkState.Failed or WorkState.Lost } failed, Restored) => StepResult.Done() with { Job = done.With(Why, failed.Detail), Then = "put-back" },
-            ({ State: WorkState.Failed or WorkState.Lost } failed, _) => new StepResult(StepTurn.Halt, $"the former data of {held.Instance} could not be put back: {failed.Detail}") with { Job = done },
+            ({ State: WorkState.Failed or WorkState.Lost } failed, _) => new StepResult(StepTurn.Halt, $"the previous data of {held.Instance} could not be put back: {failed.Detail}") with { Job = done },
             _ => StepResult.Wait(job.Message),
         };
     });
@@ -172,7 +188,7 @@ public static class RestoreJob
 
     private static StepResult Start(Job job, StepInput input) => With(job, input, held =>
     {
-        var (status, former) = (input.State.Running.StatusOf(held), $"former data is kept for a day in homes/{held.Instance}.moved-{job.Id} on {NodeOf(input, held)}{(job[Notice].Length > 0 ? $". {job[Notice]}" : "")}");
+        var (status, former) = (input.State.Running.StatusOf(held), $"the previous data is kept for a day in homes/{held.Instance}.moved-{job.Id} on {NodeOf(input, held)}{(job[Notice].Length > 0 ? $". {job[Notice]}" : "")}");
         if (input.State.Running.Components[held.Instance.Component].Stopped)
         {
             return StepResult.Done() with { Job = job.With(Result, $"{held.Instance} has the data of {NameOf(job)} and is stopped, as before; {former}") };
@@ -186,8 +202,9 @@ public static class RestoreJob
 
         if (!input.Hears(held.Node))
         {
-            // It may serve there, with what people write meanwhile. When the node answers again, the instance has its time anew.
-            return StepResult.Wait($"{NodeOf(input, held)}, where {held.Instance} starts with it, does not answer");
+            // The instance may be serving there and accepting writes, so do not roll back. The start timeout restarts when the
+            // node answers again.
+            return StepResult.Wait($"{NodeOf(input, held)}, where {held.Instance} is starting with the restored data, does not answer");
         }
 
         var isBad = held.Wanted && input.HasTold(held) && status?.State is InstanceState.CrashLoop or InstanceState.DataLost;
@@ -197,8 +214,8 @@ public static class RestoreJob
     });
 
     /// <summary>
-    /// Hooks of a container run inside it, so only now it can say what it thinks of the data. That was saved between <c>freeze</c> and <c>thaw</c>, so the
-    /// instance may refuse writes until <c>thaw</c> has run.
+    /// The hooks of a container run inside it, so it can check the restored data only now. The backup was taken between
+    /// <c>freeze</c> and <c>thaw</c>, so the instance may refuse writes until <c>thaw</c> has run.
     /// </summary>
     private static StepResult Check(Job job, StepInput input, Assignment held, string message)
     {
@@ -224,7 +241,10 @@ public static class RestoreJob
         ? new StepResult(StepTurn.Fail, $"the data was rolled back, but {why}. {job[Notice]}")
         : StepResult.Done() with { Job = (job with { Work = null }).With(Why, why), Then = "stop-again" };
 
-    /// <summary>A follower that went on with newer data than its primary could take over with that, or could not follow at all. It stays stopped until its data is put aside.</summary>
+    /// <summary>
+    /// A follower with newer data than its primary could take over with that data, or fail to replicate. It stays stopped until
+    /// its data has been set aside.
+    /// </summary>
     private static StepResult Follow(Job job, StepInput input)
     {
         var at = int.TryParse(job[Emptied], CultureInfo.InvariantCulture, out var number) ? number : 1;
@@ -239,8 +259,8 @@ public static class RestoreJob
             return StepResult.Wait(job.Message) with { Job = next };
         }
 
-        var result = WorkStep.Do(job, input, WorkOf(copy, Empty), $"{copy.Instance} to begin anew", StartPatience);
-        return result.Turn == StepTurn.Done ? StepResult.Wait($"{copy.Instance} follows anew") with { Job = next } : result;
+        var result = WorkStep.Do(job, input, WorkOf(copy, Empty), $"the reset of {copy.Instance}", StartPatience);
+        return result.Turn == StepTurn.Done ? StepResult.Wait($"{copy.Instance} replicates from scratch") with { Job = next } : result;
     }
 
     private static string NameOf(Job job) => job[Copy] switch
@@ -252,10 +272,17 @@ public static class RestoreJob
 
     private static JobWork WorkOf(Assignment held, string way) => new() { Node = held.Node, Action = JobWork.Put, Command = $"{way} {held.Instance}" };
 
-    private static StepResult With(Job job, StepInput input, Func<Assignment, StepResult> step) =>
-        JobRules.InstanceOf(job.Subjects[0]) is not { } instance || input.State.Running.Assignments.Find(instance) is not { } held ? new StepResult(StepTurn.Fail, $"{job.Subjects[0]} is not there any more")
-            : input.IsGone(held.Node) ? new StepResult(StepTurn.Fail, $"node {NodeOf(input, held)}, which had {instance}, was taken out of the cluster; 'pryvd backup restore {instance.First}' begins again on another")
+    private static StepResult With(Job job, StepInput input, Func<Assignment, StepResult> step)
+    {
+        if (JobRules.InstanceOf(job.Subjects[0]) is not { } instance || input.State.Running.Assignments.Find(instance) is not { } held)
+        {
+            return new StepResult(StepTurn.Fail, $"{job.Subjects[0]} no longer exists");
+        }
+
+        return input.IsGone(held.Node)
+            ? new StepResult(StepTurn.Fail, $"node {NodeOf(input, held)}, which had {instance}, was removed from the cluster; 'pryvd backup restore {instance.First}' starts again on another node")
             : step(held);
+    }
 
     private static string NodeOf(StepInput input, Assignment held) => input.State.Nodes.Find(held.Node)?.Name ?? held.Node.Value;
 }

@@ -5,8 +5,9 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Updates machines one after the other (R12): each is emptied if it will be rebooted, is in maintenance while a command runs and the machine restarts,
-/// and takes part again when all on it is well. The next begins when all in the cluster is well. The leader's own machine comes last.
+/// Updates machines one at a time (R12). Each node is drained if it will be rebooted, stays in maintenance while the command runs
+/// and the machine restarts, and returns to service when everything on it is healthy. The next node starts when the whole cluster
+/// is healthy. The leader's machine comes last.
 /// </summary>
 public static class RollJob
 {
@@ -21,10 +22,10 @@ public static class RollJob
     private const string Ignored = "ignored";
     private const string Yes = "yes";
 
-    /// <summary>After that long without a move an instance has nowhere to go, and stops with the machine.</summary>
+    /// <summary>If no move happens for this long, the remaining instances have nowhere to go and stop with the machine.</summary>
     private static readonly TimeSpan Stuck = TimeSpan.FromSeconds(30);
 
-    /// <summary>What goes wrong after a command shows within this time.</summary>
+    /// <summary>How long to watch a node after its update, because failures show up within this time.</summary>
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(15);
@@ -38,10 +39,10 @@ public static class RollJob
         new("verify", (job, input) => Verify(job, Seen(job, input))),
     ]);
 
-    /// <param name="nodes">Names, in their order.</param>
-    /// <param name="run">A line for the shell; empty for none.</param>
-    /// <param name="asks">Whether a person approves before each node.</param>
-    /// <param name="ignored">Components that need not be well.</param>
+    /// <param name="nodes">Node names, in update order.</param>
+    /// <param name="run">A shell command line, or empty for none.</param>
+    /// <param name="asks">Whether an operator must approve before each node.</param>
+    /// <param name="ignored">Components whose health is ignored.</param>
     public static Job Of(IReadOnlyList<string> nodes, string run, bool reboot, bool asks, IEnumerable<string> ignored) => new Job
     {
         Kind = Name,
@@ -54,7 +55,7 @@ public static class RollJob
 
     private static StepResult Next(Job job, StepInput input)
     {
-        // A node that left the cluster meanwhile needs nothing any more.
+        // Nodes that have left the cluster in the meantime are skipped.
         var left = Words(job, Left).Select(input.State.Nodes.FindLiving).OfType<Node>().OrderBy(node => node.Id == input.Leader).ToList();
         if (left.Count == 0)
         {
@@ -69,12 +70,12 @@ public static class RollJob
 
         if (job[Asks].Length > 0 && job[JobRules.Approved].Length == 0)
         {
-            return new StepResult(StepTurn.Ask, $"{node.Name} is the next");
+            return new StepResult(StepTurn.Ask, $"{node.Name} is next");
         }
 
         if (node.Id == input.Leader && input.MayHandOver)
         {
-            return new StepResult(StepTurn.HandOver, $"{node.Name} leads, so another node takes over first");
+            return new StepResult(StepTurn.HandOver, $"{node.Name} is the leader, so another node takes over first");
         }
 
         var reboots = job[Reboot].Length > 0;
@@ -91,10 +92,19 @@ public static class RollJob
         var leaving = DrainJob.Leaving(input.State, node);
         var isMoving = input.State.Running.Assignments.On(node.Id).Any(held => DrainMoves.IsUnderWay(input.State, held));
         var isStuck = !isMoving && input.Waited > Stuck && ClusterHealth.Trouble(input) is null;
-        return leaving.Count == 0 || isStuck || NodeBefore.Wanted(node) == NodeState.Maintenance ? StepResult.Done() with { Nodes = [new NodeWish(node.Name, NodeActions.Maintenance)] }
-            : NodeBefore.Wanted(node) != NodeState.Draining ? TakeBack(job, node, NodeActions.Drain)
-            : !isMoving && input.Waited > Patience ? new StepResult(StepTurn.Halt, $"{JobText.Names(leaving)} did not leave {node.Name}; 'pryvd component explain {leaving[0]}' says why")
-            : StepResult.Wait($"waits until {JobText.Names(leaving)} {(leaving.Count == 1 ? "has" : "have")} left {node.Name}");
+        if (leaving.Count == 0 || isStuck || NodeBefore.Wanted(node) == NodeState.Maintenance)
+        {
+            return StepResult.Done() with { Nodes = [new NodeWish(node.Name, NodeActions.Maintenance)] };
+        }
+
+        if (NodeBefore.Wanted(node) != NodeState.Draining)
+        {
+            return TakeBack(job, node, NodeActions.Drain);
+        }
+
+        return !isMoving && input.Waited > Patience
+            ? new StepResult(StepTurn.Halt, $"{JobText.Names(leaving)} did not leave {node.Name}; 'pryvd component explain {leaving[0]}' shows why")
+            : StepResult.Wait($"waiting until {JobText.Names(leaving)} {(leaving.Count == 1 ? "has" : "have")} left {node.Name}");
     });
 
     private static StepResult RunCommand(Job job, StepInput input) => job[Run].Length == 0 ? StepResult.Done() : InMaintenance(job, input, node =>
@@ -106,30 +116,34 @@ public static class RollJob
     private static StepResult Verify(Job job, StepInput input) => With(job, input, node =>
     {
         var trouble = ClusterHealth.Trouble(input, node);
-        return trouble is null && input.Waited >= Settling
-            ? StepResult.Done() with
+        if (trouble is null && input.Waited >= Settling)
+        {
+            return StepResult.Done() with
             {
                 Job = job.With(Left, string.Join(' ', Words(job, Left).Where(name => name != node.Name))).With(Updated, $"{job[Updated]} {node.Name}".Trim()).With(Node, "").With(Before, ""),
                 Nodes = NodeBefore.Restore(node, job[Before]),
                 Then = "next",
-            }
-            : input.Waited > Patience ? new StepResult(StepTurn.Halt, $"{node.Name} is not well after its update: {trouble}")
-            : StepResult.Wait(trouble ?? $"looks whether all on {node.Name} stays well");
+            };
+        }
+
+        return input.Waited > Patience
+            ? new StepResult(StepTurn.Halt, $"{node.Name} is not healthy after its update: {trouble}")
+            : StepResult.Wait(trouble ?? $"checking that everything on {node.Name} stays healthy");
     });
 
-    private static StepResult Restore(Job job, StepInput input) => StepResult.Done($"updated {JobText.Names([.. Words(job, Updated).DefaultIfEmpty("no node")])}; left as before: {JobText.Names(Words(job, Left))}") with
+    private static StepResult Restore(Job job, StepInput input) => StepResult.Done($"updated {JobText.Names([.. Words(job, Updated).DefaultIfEmpty("no node")])}; not updated: {JobText.Names(Words(job, Left))}") with
     {
         Nodes = input.State.Nodes.FindLiving(job[Node]) is { } node ? NodeBefore.Restore(node, job[Before]) : [],
     };
 
-    /// <summary>Nothing begins on a node that somebody has put back to work meanwhile (O4).</summary>
+    /// <summary>No work starts on a node that an operator has returned to service in the meantime (O4).</summary>
     private static StepResult InMaintenance(Job job, StepInput input, Func<Node, StepResult> step) => With(job, input, node =>
         job.Work is not null || NodeBefore.Wanted(node) == NodeState.Maintenance ? step(node) : TakeBack(job, node, NodeActions.Maintenance));
 
-    /// <summary>A person who lets the job go on gives it the node back.</summary>
+    /// <summary>Halts the job. If an operator resumes it, the node is taken out of service again.</summary>
     private static StepResult TakeBack(Job job, Node node, string action) => job[JobRules.Again].Length > 0
-        ? StepResult.Wait($"takes {node.Name} out again") with { Job = job.With(JobRules.Again, ""), Nodes = [new NodeWish(node.Name, action)] }
-        : new StepResult(StepTurn.Halt, $"{node.Name} is {NodeBefore.Wanted(node).Word()}: somebody has put it back to work meanwhile");
+        ? StepResult.Wait($"taking {node.Name} out of service again") with { Job = job.With(JobRules.Again, ""), Nodes = [new NodeWish(node.Name, action)] }
+        : new StepResult(StepTurn.Halt, $"{node.Name} is {NodeBefore.Wanted(node).Word()}: it was returned to service in the meantime");
 
     private static StepResult With(Job job, StepInput input, Func<Node, StepResult> step) => input.State.Nodes.FindLiving(job[Node]) is { } node
         ? step(node)

@@ -8,7 +8,7 @@ using Node = Pryvd.Model.Node;
 
 namespace Pryvd.Operations;
 
-/// <summary>From the request for a rolling update of machines to its job.</summary>
+/// <summary>Turns a request for a rolling update of machines into a job.</summary>
 internal static class RollRequest
 {
     private const int MostCharacters = 8_192;
@@ -19,12 +19,12 @@ internal static class RollRequest
     {
         if (request.Run.Length == 0 && !request.Reboot)
         {
-            throw Errors.Invalid("Say what to do on each node: a command, a reboot, or both.");
+            throw Errors.Invalid("Specify what to do on each node: a command, a reboot, or both.");
         }
 
         if (request.Run.Length > MostCharacters || request.Run.Contains('\0', StringComparison.Ordinal))
         {
-            throw Errors.Invalid($"The command has {request.Run.Length} characters; at most {MostCharacters} are possible, none of them zero. Put a longer one into a script on the nodes.");
+            throw Errors.Invalid($"The command has {request.Run.Length} characters; at most {MostCharacters} are allowed, and no NUL character. Put a longer command into a script on the nodes.");
         }
 
         return $"nodes: {(request.Run.Length > 0 ? request.Run : "reboot")}";
@@ -47,7 +47,7 @@ internal static class RollRequest
 
         return nodes.Count < Limits.JobSubjects
             ? RollJob.Of(nodes, request.Run, request.Reboot, request.Approve, request.Ignore)
-            : throw Errors.Invalid($"{nodes.Count} nodes are too many for one job, which takes {Limits.JobSubjects - 1}; choose some by their tags.");
+            : throw Errors.Invalid($"{nodes.Count} nodes are too many for one job (the limit is {Limits.JobSubjects - 1}); select some of them by their tags.");
     }
 
     public static bool HasAll(Node node, IEnumerable<KeyValuePair<string, string>> tags) => tags.All(tag => Stays.TagOf(node, tag.Key) == tag.Value);

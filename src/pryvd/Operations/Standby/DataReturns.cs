@@ -7,15 +7,16 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Instances with <c>rollback: data</c> that had a version which failed get their data from before it, together with the former version (S8). The planner leaves them as they are until a job
-/// has brought it, so that the former version never meets the newer data.
+/// After a failed update, instances with <c>rollback: data</c> get their pre-update data back together with the previous version
+/// (S8). The planner leaves them unchanged until a job has restored the data, so that the previous version never runs on the
+/// newer data.
 /// </summary>
 public static class DataReturns
 {
     private const string Failed = "failed_version";
     private const string ForVersion = "for_version";
 
-    /// <summary>After a job that could not bring it, for instance because a disk was full.</summary>
+    /// <summary>Delay after a job that could not restore the data, for example because a disk was full.</summary>
     private const long RetryMs = 600_000;
 
     /// <summary>Until 0.6: whether data is still to come back after a rollback that was decided while a node had 0.4.</summary>
@@ -28,7 +29,7 @@ public static class DataReturns
         && copy?.Kept is { } kept && (DataRollbacks.AreRecorded(state) ? kept.Version == failed : kept.Version <= failed) && state.Running.Versions.Find(component.Name, kept.Version) is not { Fate: VersionFate.Ran }
         && !JobsOf(state, held).Any(job => job[Failed] == Text(failed) && job.State is JobState.Done or JobState.Cancelled);
 
-    /// <summary>The jobs that begin now.</summary>
+    /// <summary>Returns the restore jobs to start now.</summary>
     public static IEnumerable<Job> Due(ClusterState state, Func<Assignment, StandbyCopy?> copyOf, long nowMs) =>
         RecordedDue(state, copyOf, nowMs).Concat(UnrecordedDue(state, copyOf, nowMs));
 
@@ -97,7 +98,7 @@ public static class DataReturns
         where IsDue(state, component, held, copyOf(held)) && !JobsOf(state, held).Any(job => job.IsOpen || (job[Failed] == Text(component.Update.Failed) && nowMs < state.PastMs(job.ChangedMs) + RetryMs))
         select RestoreJob.Of([held.Instance], RestoreJob.Kept, isTest: false).With(Failed, Text(component.Update.Failed));
 
-    /// <summary>The last job that could not bring the data of an instance; null when nothing went wrong.</summary>
+    /// <summary>Returns the last job that failed to roll back the instance's data, or null if none failed.</summary>
     public static Job? Trouble(ClusterState state, Component component, Assignment held) =>
         JobsOf(state, held).LastOrDefault(job => job.State == JobState.Failed && job[Failed] == Text(component.Update.Failed));
 

@@ -7,8 +7,9 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Lets an instance whose machine or data is gone go on with its standby (S8). What it wrote after the moment of that copy is lost, so nothing of this happens while its home answers.
-/// One entry gives the home away (invariant 11); until that, the former home goes on if it comes back.
+/// Fails an instance over to its standby after its machine or data is lost (S8). Writes made after the standby's snapshot are
+/// lost, so no failover happens while the home node answers. A single log entry reassigns the home (invariant 11). Until that
+/// entry, the instance resumes on the previous home if it comes back.
 /// </summary>
 public static class FailoverJob
 {
@@ -31,7 +32,9 @@ public static class FailoverJob
     private const string AgeMs = "age_ms";
     private const string MachineOff = "machine_off";
 
-    /// <summary>Whether the node said that the data is lost. It says no more of it once the job has stopped the instance.</summary>
+    /// <summary>
+    /// Job value: whether the node reported the data as lost. It stops reporting that once the job has stopped the instance.
+    /// </summary>
     private const string Lost = "lost";
 
     /// <summary>When a clean shutdown stopped the instance; absent if its node failed.</summary>
@@ -41,8 +44,7 @@ public static class FailoverJob
 
     public static readonly JobKind Kind = new(Name, [new("check", Check), new("take", Take, WorkStep.End, Holds: true), new("start", Start, IsFinal: true)]);
 
-    /// <param name="instance">What goes on.</param>
-    /// <param name="machineOff">Whether a person says that the machine is off which had it.</param>
+    /// <param name="machineOff">Whether an operator has confirmed that the instance's previous machine is switched off.</param>
     public static Job Of(InstanceId instance, bool machineOff) => new Job
     {
         Kind = Name,
@@ -57,29 +59,43 @@ public static class FailoverJob
     /// <summary>The time of the standby that the job gave to its instance; 0 for other jobs, and before that step.</summary>
     public static long MomentOf(Job job) => job.Kind == Name ? Number(job[Moment]) : 0;
 
-    /// <summary>Why an instance cannot go on with its standby; null when it can.</summary>
-    /// <param name="state">Of the cluster.</param>
-    /// <param name="held">The instance.</param>
-    /// <param name="copy">What is said of its standby.</param>
+    /// <summary>Returns the reason why an instance cannot fail over to its standby, or null if it can.</summary>
+    /// <param name="copy">The reported status of the standby.</param>
     private static string? Problem(ClusterState state, Assignment held, StandbyCopy? copy)
     {
         var (home, keeper) = (state.Nodes.Find(held.Node), held.Standby is { } id ? state.Nodes.Find(id) : null);
-        return held.Standby is null ? $"{held.Instance} has no standby; 'pryvd backup restore {held.Instance}' brings its last backup"
-            : IsThere(state, held) ? $"{held.Instance} has its data on node {home!.Name}, which answers, and would lose what it wrote last. 'pryvd component move {held.Instance} --to {keeper?.Name}' takes all along"
-            : keeper is null or { IsGone: true } or { IsSilent: true } ? $"node {keeper?.Name ?? held.Standby.Value.Value}, which keeps the standby of {held.Instance}, does not answer either"
-            : copy is { IsWhole: true } ? null
-            : $"node {keeper.Name} has no whole copy of {held.Instance} yet{(copy is { Problem.Length: > 0 } ? $": {copy.Problem}" : "")}";
+        if (held.Standby is null)
+        {
+            return $"{held.Instance} has no standby; 'pryvd backup restore {held.Instance}' restores its last backup";
+        }
+
+        if (IsThere(state, held))
+        {
+            return $"{held.Instance} has its data on node {home!.Name}, which answers, and would lose its latest writes. 'pryvd component move {held.Instance} --to {keeper?.Name}' moves it with all its data";
+        }
+
+        if (keeper is null or { IsGone: true } or { IsSilent: true })
+        {
+            return $"node {keeper?.Name ?? held.Standby.Value.Value}, which has the standby of {held.Instance}, does not answer either";
+        }
+
+        return copy is { IsWhole: true }
+            ? null
+            : $"node {keeper.Name} has no complete copy of {held.Instance} yet{(copy is { Problem.Length: > 0 } ? $": {copy.Problem}" : "")}";
     }
 
     private static bool IsThere(ClusterState state, Assignment held) => state.Nodes.Find(held.Node) is { IsGone: false, State: not NodeState.Dead } && held.HomeFrom == 0 && !HasLost(state, held);
 
     private static bool HasLost(ClusterState state, Assignment held) => state.Running.StatusOf(held) is { State: InstanceState.DataLost };
 
-    /// <summary>A machine that is only cut off goes on with what has no lease, and does not hear that another one has it (invariant 7).</summary>
+    /// <summary>
+    /// A machine that is only partitioned keeps running instances without a lease, and does not learn that another node has taken
+    /// over (invariant 7).
+    /// </summary>
     private static string? RunProblem(Job job, ClusterState state, Assignment held) =>
         held is { Spec.Exclusive: true, IsLeased: false } && job[MachineOff].Length == 0 && state.Nodes.Find(held.Node) is { IsGone: false, State: NodeState.Dead } home
             && !HasLost(state, held)
-            ? $"node {home.Name} does not answer, but its machine may still run {held.Instance}, and both would write. Switch that machine off, and say so with --machine-off" : null;
+            ? $"node {home.Name} does not answer, but its machine may still run {held.Instance}, and both copies would write. Switch that machine off, and confirm it with --machine-off" : null;
 
     private static StepResult Check(Job job, StepInput input)
     {
@@ -104,7 +120,7 @@ public static class FailoverJob
     {
         if (input.State.Running.Assignments.Find(MoveJob.InstanceOf(job)) is not { } held || input.State.Nodes.FindLiving(job[To]) is not { } keeper || held.Standby != keeper.Id)
         {
-            return StepResult.TakeBack($"the instance is gone, or {job[To]} does not keep its standby any more");
+            return StepResult.TakeBack($"the instance no longer exists, or {job[To]} no longer has its standby");
         }
 
         if (input.IsBeingRemoved(held))
@@ -126,7 +142,7 @@ public static class FailoverJob
         {
             if (IsThere(input.State, held))
             {
-                return StepResult.TakeBack($"node {job[Job.From]} answers again, and {held.Instance} goes on there with all its data");
+                return StepResult.TakeBack($"node {job[Job.From]} answers again, and {held.Instance} continues there with all its data");
             }
 
             if (RunProblem(job, input.State, held) is { } problem)
@@ -137,32 +153,32 @@ public static class FailoverJob
 
         if (held.Wanted)
         {
-            return StepResult.Wait($"{held.Instance} leaves {job[Job.From]}") with
+            return StepResult.Wait($"stopping {held.Instance} on {job[Job.From]}") with
             {
                 Job = job.With(ShutdownMs, $"{CleanShutdown.StoppedAtMs(input.State, held)}"),
-                Instances = [input.Wish(held, JobDecision.Stop, $"job {job.Id} lets it go on with its standby on node {keeper.Name}")],
+                Instances = [input.Wish(held, JobDecision.Stop, $"job {job.Id} fails it over to its standby on node {keeper.Name}")],
             };
         }
 
         if (!input.HasEnded(held) && !input.HasStopped(held))
         {
-            return StepResult.Wait($"waits until {held.Instance} has ended on {job[Job.From]} for certain");
+            return StepResult.Wait($"waiting until {held.Instance} is certain to have stopped on {job[Job.From]}");
         }
 
         if (job.Work is not { } work)
         {
-            return StepResult.Wait($"waits for {keeper.Name}") with { Job = job with { Work = new JobWork { Node = keeper.Id, Action = JobWork.Take } } };
+            return StepResult.Wait($"waiting for {keeper.Name}") with { Job = job with { Work = new JobWork { Node = keeper.Id, Action = JobWork.Take } } };
         }
 
         return input.ResultOf(work) switch
         {
             { State: WorkState.Done } taken => Give(job, input, held, keeper, taken.Detail),
             { State: WorkState.Failed or WorkState.Lost } failed => StepResult.TakeBack($"the standby on {keeper.Name} cannot be used: {failed.Detail}"),
-            _ => StepResult.Wait($"waits for {keeper.Name}{(input.Hears(keeper.Id) ? "" : ", which does not answer")}"),
+            _ => StepResult.Wait($"waiting for {keeper.Name}{(input.Hears(keeper.Id) ? "" : ", which does not answer")}"),
         };
     }
 
-    /// <param name="moment">Of the data, as the node says that has it.</param>
+    /// <param name="moment">The snapshot time of the data, as reported by the standby node.</param>
     private static StepResult Give(Job job, StepInput input, Assignment held, Node keeper, string moment)
     {
         var destination = input.DestinationOf(held, keeper.Id);
@@ -172,7 +188,7 @@ public static class FailoverJob
         }
 
         var next = (job with { Work = null }).With(FailedOver, $"{held.Instance}").With(Moment, moment).With(AgeMs, $"{Math.Max(0, input.NowMs - Number(moment))}");
-        return StepResult.Done($"{held.Instance} starts on {keeper.Name} {DataOf(next)}") with
+        return StepResult.Done($"starting {held.Instance} on {keeper.Name} {DataOf(next)}") with
         {
             Job = next,
             Instances = [input.Wish(held, JobDecision.Move, $"went on with its standby by job {job.Id}, {DataOf(next)}. {LostWrites(next)}") with
@@ -190,7 +206,7 @@ public static class FailoverJob
         var instance = MoveJob.InstanceOf(job);
         if (input.State.Running.Assignments.Find(instance) is not { } held || held.HomeJob != job.Id)
         {
-            return new StepResult(StepTurn.End, $"{instance} was given to {job[To]}, and somebody has changed it since");
+            return new StepResult(StepTurn.End, $"{instance} was assigned to {job[To]}, but has been changed since");
         }
 
         if (input.State.Running.IsServing(held) && FrozenUsers.Thaw(job, input, held, MomentOf(job)) is { } thawing)
@@ -200,9 +216,18 @@ public static class FailoverJob
 
         var status = input.State.Running.StatusOf(held);
         var former = $"{LostWrites(job)}. What {job[Job.From]} had is put aside there when it comes back, in homes/{instance}.moved-{job.Id}";
-        return !held.Wanted ? StepResult.Done($"{instance} is on {job[To]} {DataOf(job)}, and does not run now. {former}")
-            : input.State.Running.IsServing(held) || RunOnce.IsDone(held, status) ? StepResult.Done($"{instance} runs on {job[To]} {DataOf(job)}. {former}")
-            : status?.State is InstanceState.CrashLoop or InstanceState.DataLost || input.Waited > StartPatience ? Fail($"{instance} is on {job[To]} {DataOf(job)}, but does not run well there: {status?.Detail ?? "its node says nothing"}. {former}")
+        if (!held.Wanted)
+        {
+            return StepResult.Done($"{instance} is on {job[To]} {DataOf(job)}, and is stopped. {former}");
+        }
+
+        if (input.State.Running.IsServing(held) || RunOnce.IsDone(held, status))
+        {
+            return StepResult.Done($"{instance} runs on {job[To]} {DataOf(job)}. {former}");
+        }
+
+        return status?.State is InstanceState.CrashLoop or InstanceState.DataLost || input.Waited > StartPatience
+            ? Fail($"{instance} is on {job[To]} {DataOf(job)}, but is not healthy there: {status?.Detail ?? "its node has reported nothing"}. {former}")
             : StepResult.Wait(job.Message);
     }
 

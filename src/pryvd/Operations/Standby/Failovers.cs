@@ -5,23 +5,25 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations;
 
-/// <summary>Instances with <c>home: standby</c> whose node has been silent, or without their data, for so long that they go on with their standby by themselves (S8).</summary>
+/// <summary>
+/// Finds the instances with <c>home: standby</c> that fail over automatically, because their node has been unresponsive or
+/// without their data for too long (S8).
+/// </summary>
 public static class Failovers
 {
-    /// <summary>That begin at a time; the next ones follow soon.</summary>
+    /// <summary>Maximum number of failovers that start at once. The rest follow shortly after.</summary>
     private const int AtOnce = 20;
 
-    /// <summary>After one that failed or was cancelled.</summary>
+    /// <summary>Delay after a failover that failed or was cancelled.</summary>
     private const long PauseMs = 30_000;
 
-    /// <param name="state">Of the cluster.</param>
-    /// <param name="silenceOf">For how long the leader has heard nothing of a node.</param>
-    /// <param name="copyOf">The standby of an instance, as its node says; null for none.</param>
-    /// <param name="timeMs">The cluster's time.</param>
+    /// <param name="silenceOf">Returns the time since the leader last heard from a node.</param>
+    /// <param name="copyOf">Returns the reported status of an instance's standby, or null if there is none.</param>
+    /// <param name="timeMs">The cluster time.</param>
     public static IEnumerable<Assignment> Due(ClusterState state, Func<NodeId, TimeSpan> silenceOf, Func<Assignment, StandbyCopy?> copyOf, long timeMs) =>
         state.Running.Assignments.All.Where(held => held is { Spec.Home: HomePolicy.Standby, HomeMade: true, Standby: not null } && IsWanted(state, held) && (IsAway(state, held, silenceOf) || HasLost(state, held, timeMs)) && CopyPolicy.MayStartFromStandby(state, held, copyOf(held), timeMs) == StandbyVerdict.Allowed && !CleanShutdown.LacksLastWrites(state, held, copyOf(held)) && IsRested(state, held, timeMs)).Take(AtOnce);
 
-    /// <summary>As the leader begins it.</summary>
+    /// <summary>Creates the failover job that the leader starts automatically.</summary>
     public static Job Of(Assignment held) => FailoverJob.Of(held.Instance, machineOff: false).With(FailoverJob.ByItself, "yes");
 
     private static bool IsWanted(ClusterState state, Assignment held) =>

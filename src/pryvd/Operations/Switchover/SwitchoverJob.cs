@@ -7,8 +7,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Makes another copy of an instance its primary, without loss (H3): the primary ends its writes and stops, the other copy gets the rest, and one entry changes
-/// the roles of both. Until that, the primary starts again when something fails.
+/// Makes another replica of an instance its primary without data loss (H3). The primary ends its writes and stops, the replica
+/// catches up, and a single log entry swaps the roles. If anything fails before that entry, the primary starts again.
 /// </summary>
 public static class SwitchoverJob
 {
@@ -17,10 +17,10 @@ public static class SwitchoverJob
     private const string Heir = "heir";
     private const string Position = "position";
 
-    /// <summary>A value that is set when a person gives up what the copy that takes over lacks.</summary>
+    /// <summary>Job value that is set when an operator accepts losing the data that the new primary lacks.</summary>
     private const string AcceptLoss = "accept_loss";
 
-    /// <summary>Nothing takes writes meanwhile, so it is not waited for long.</summary>
+    /// <summary>Short, because no replica accepts writes in the meantime.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
 
     private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(5);
@@ -33,13 +33,16 @@ public static class SwitchoverJob
         new("start", Start, IsFinal: true),
     ]);
 
-    /// <summary>The same as steps of another job, which has all copies as its subjects. Nothing is done where its instance is no primary.</summary>
+    /// <summary>
+    /// The switchover as steps of another job, which must have all replicas as its subjects. The steps do nothing if that job's
+    /// instance is not a primary.
+    /// </summary>
     public static IEnumerable<JobStep> AsPart => Kind.Steps.Select(step => step with { Name = $"{Name}-{step.Name}", Do = (job, input) => DoAsPart(step, job, input), IsFinal = false });
 
-    /// <param name="primary">The copy that is the primary now.</param>
-    /// <param name="others">All other copies.</param>
-    /// <param name="to">Name of the node whose copy takes over; null for the furthest one.</param>
-    /// <param name="acceptsLoss">Whether it takes over without what it cannot get.</param>
+    /// <param name="primary">The current primary.</param>
+    /// <param name="others">All other replicas.</param>
+    /// <param name="to">Name of the node whose replica takes over, or null for the most up-to-date replica.</param>
+    /// <param name="acceptsLoss">Whether the replica takes over even if it cannot get all data.</param>
     public static Job Of(InstanceId primary, IEnumerable<InstanceId> others, string? to, bool acceptsLoss = false) => new Job
     {
         Kind = Name,
@@ -55,7 +58,7 @@ public static class SwitchoverJob
             return StepResult.Done();
         }
 
-        // The other copies are nobody's business any more once one of them is the primary.
+        // Release the other replicas once one of them is the primary.
         var result = step.Do(job, input);
         return step == Kind.Steps[^1] && result.Turn is StepTurn.Done or StepTurn.End
             ? StepResult.Done(result.Message) with { Job = job with { Subjects = [job.Subjects[0]] } }
@@ -66,7 +69,7 @@ public static class SwitchoverJob
     {
         if (PrimaryOf(job, input) is not { } primary)
         {
-            return Fail($"{MoveJob.InstanceOf(job)} is not the primary any more; try again");
+            return Fail($"{MoveJob.InstanceOf(job)} is no longer the primary; try again");
         }
 
         var heir = input.State.Running.Assignments.CopiesOf(primary.Instance)
@@ -77,7 +80,7 @@ public static class SwitchoverJob
             : Fail($"{primary.Instance} stays the primary: {(job[HeirOn].Length > 0 ? $"node {job[HeirOn]} has no" : "there is no")} other copy that is healthy; 'pryvd component show {primary.Instance.Component}' shows them");
     }
 
-    /// <summary>The component may want to end writes itself before it is stopped.</summary>
+    /// <summary>Lets the component end its writes with its own hook before it is stopped.</summary>
     private static StepResult Demote(Job job, StepInput input)
     {
         if (PrimaryOf(job, input) is not { } primary || !primary.Spec.Hooks.ContainsKey(HookNames.Demote) || IsGivenUp(job, input, primary))
@@ -93,43 +96,49 @@ public static class SwitchoverJob
     {
         if (PrimaryOf(job, input) is not { } primary || HeirOf(job, input) is not { } heir)
         {
-            return StepResult.TakeBack("somebody has changed the roles or the copies meanwhile");
+            return StepResult.TakeBack("the roles or the copies were changed in the meantime");
         }
 
         if (CanTakeOver(heir, input) && IsGivenUp(job, input, primary))
         {
-            return input.HasEnded(primary) ? Become(job, input, primary, heir) : StepResult.Wait($"{heir.Instance} takes over as soon as {primary.Instance} has ended for certain");
+            return input.HasEnded(primary) ? Become(job, input, primary, heir) : StepResult.Wait($"{heir.Instance} takes over as soon as {primary.Instance} is certain to have stopped");
         }
 
         if (!CanTakeOver(heir, input) || !input.Hears(primary.Node))
         {
-            return StepResult.TakeBack($"{(input.Hears(primary.Node) ? $"{heir.Instance} is not healthy" : $"the node of {primary.Instance} does not answer")}, so {primary.Instance} stays the primary{(input.Hears(primary.Node) || input.State.Nodes.Find(primary.Node) is { MayBeGivenUp: false } ? "" : "; --accept-loss gives up what only it has")}");
+            return StepResult.TakeBack($"{(input.Hears(primary.Node) ? $"{heir.Instance} is not healthy" : $"the node of {primary.Instance} does not answer")}, so {primary.Instance} stays the primary{(input.Hears(primary.Node) || input.State.Nodes.Find(primary.Node) is { MayBeGivenUp: false } ? "" : "; --accept-loss discards the data that only the primary has")}");
         }
 
         if (primary.Wanted)
         {
-            return StepResult.Wait($"{primary.Instance} stops") with
+            return StepResult.Wait($"stopping {primary.Instance}") with
             {
                 Job = job.With(Position, Text(input.PositionOf(primary)?.Value ?? 0)),
                 Instances = [input.Wish(primary, JobDecision.Stop, $"job {job.Id} makes {heir.Instance} the primary")],
             };
         }
 
-        return input.HasStopped(primary) ? CatchUp(job, input, primary, heir) : StepResult.Wait($"{primary.Instance} stops");
+        return input.HasStopped(primary) ? CatchUp(job, input, primary, heir) : StepResult.Wait($"stopping {primary.Instance}");
     }
 
     private static StepResult CatchUp(Job job, StepInput input, Assignment primary, Assignment heir)
     {
         if (heir.Spec.Hooks.ContainsKey(HookNames.Position))
         {
-            // What it said after it had stopped is all that there is; a component that cannot say that has sent everything before it ended.
+            // The position reported after the stop is final. A component that cannot report one must have sent everything before
+            // it exited.
             var last = Math.Max(long.Parse(job[Position], CultureInfo.InvariantCulture), Newest(input, primary, primary)?.Value ?? 0);
             var (has, isKnown) = (Newest(input, primary, heir)?.Value, Newest(input, primary, primary) is not null);
             if (has is not { } position || position < last || !isKnown)
             {
-                return input.Waited <= Patience ? StepResult.Wait($"{heir.Instance} gets what {primary.Instance} wrote last")
-                    : job[AcceptLoss].Length > 0 ? Become(job, input, primary, heir)
-                    : StepResult.TakeBack($"{heir.Instance} {(has is { } reached ? $"is at position {Text(reached)} of {Text(last)} and does not get the rest" : $"cannot take over: its hook {HookNames.Position} fails")}, so {primary.Instance} stays the primary");
+                if (input.Waited <= Patience)
+                {
+                    return StepResult.Wait($"{heir.Instance} is catching up with the last writes of {primary.Instance}");
+                }
+
+                return job[AcceptLoss].Length > 0
+                    ? Become(job, input, primary, heir)
+                    : StepResult.TakeBack($"{heir.Instance} {(has is { } reached ? $"is at position {Text(reached)} of {Text(last)} and does not catch up" : $"cannot take over: its hook {HookNames.Position} fails")}, so {primary.Instance} stays the primary");
             }
         }
 
@@ -141,13 +150,24 @@ public static class SwitchoverJob
         Instances = [input.Wish(heir, JobDecision.MakePrimary, $"job {job.Id} made it the primary in place of {primary.Instance}") with { PrimaryChanged = primary.Changed }],
     };
 
-    private static StepResult Start(Job job, StepInput input) => HeirOf(job, input) is not { Role: not InstanceRole.Follower } heir
-        ? new StepResult(StepTurn.End, $"{job[Heir]} became the primary, and is it no more")
-        : input.State.Running.IsServing(heir) ? StepResult.Done($"{heir.Instance} on {input.State.Nodes.Find(heir.Node)?.Name} is the primary")
-        : input.IsGone(heir.Node) || input.Waited > StartPatience ? Fail($"{heir.Instance} is the primary, but not healthy: {Sentence.Of(input.State.Running.StatusOf(heir)?.Detail ?? "")} 'pryvd component explain {heir.Instance}' says more")
-        : StepResult.Wait(job.Message);
+    private static StepResult Start(Job job, StepInput input)
+    {
+        if (HeirOf(job, input) is not { Role: not InstanceRole.Follower } heir)
+        {
+            return new StepResult(StepTurn.End, $"{job[Heir]} became the primary, but has lost that role since");
+        }
 
-    /// <summary>A new start takes writes, whatever the hook did.</summary>
+        if (input.State.Running.IsServing(heir))
+        {
+            return StepResult.Done($"{heir.Instance} on {input.State.Nodes.Find(heir.Node)?.Name} is the primary");
+        }
+
+        return input.IsGone(heir.Node) || input.Waited > StartPatience
+            ? Fail($"{heir.Instance} is the primary, but not healthy: {Sentence.Of(input.State.Running.StatusOf(heir)?.Detail ?? "")} 'pryvd component explain {heir.Instance}' shows more")
+            : StepResult.Wait(job.Message);
+    }
+
+    /// <summary>Undoes the demotion with a restart, after which the primary accepts writes whatever the hook did.</summary>
     private static StepResult Restart(Job job, StepInput input)
     {
         if (WorkStep.End(job, input) is { Turn: StepTurn.Wait } wait)
@@ -157,16 +177,16 @@ public static class SwitchoverJob
 
         var done = StepResult.Done() with { Job = job.With(Position, "") with { Work = null } };
         return job[Position].Length == 0 && PrimaryOf(job, input) is { Wanted: true } primary && primary.Spec.Hooks.ContainsKey(HookNames.Demote)
-            ? done with { Instances = [input.Wish(primary, JobDecision.Restart, $"job {job.Id} was taken back")] }
+            ? done with { Instances = [input.Wish(primary, JobDecision.Restart, $"job {job.Id} was rolled back")] }
             : done;
     }
 
-    /// <summary>The planner starts the primary again, which nothing holds any more.</summary>
+    /// <summary>Waits for the planner to start the primary again, now that the job no longer locks it.</summary>
     private static StepResult Continue(Job job, StepInput input) => PrimaryOf(job, input) is { Wanted: false } primary && input.Hears(primary.Node) && input.Waited < Patience
-        ? StepResult.Wait($"{primary.Instance} starts again")
+        ? StepResult.Wait($"starting {primary.Instance} again")
         : StepResult.Done();
 
-    /// <summary>A primary whose node does not answer cannot be stopped, nor asked for the rest.</summary>
+    /// <summary>A primary whose node does not answer can neither be stopped nor send its remaining data.</summary>
     private static bool IsGivenUp(Job job, StepInput input, Assignment primary) => job[AcceptLoss].Length > 0 && !input.Hears(primary.Node);
 
     private static Position? Newest(StepInput input, Assignment primary, Assignment copy) =>

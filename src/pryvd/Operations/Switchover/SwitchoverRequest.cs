@@ -6,7 +6,7 @@ using Job = Pryvd.Model.Jobs.Job;
 
 namespace Pryvd.Operations;
 
-/// <summary>From the request to make another copy of an instance its primary to its job.</summary>
+/// <summary>Turns a request to make another replica the primary into a job.</summary>
 internal static class SwitchoverRequest
 {
     public static readonly StartRequest<SwitchOverRequest> Start = new(
@@ -18,14 +18,14 @@ internal static class SwitchoverRequest
         var copies = state.Running.Assignments.CopiesOf(instance).ToList();
         if (copies.Count == 0)
         {
-            throw Errors.NotFound($"There is no instance {instance} on any node; 'pryvd component list' shows those that there are.");
+            throw Errors.NotFound($"There is no instance {instance} on any node; 'pryvd component list' shows all instances.");
         }
 
         var primary = copies.Find(copy => copy.Role == InstanceRole.Primary)
-            ?? throw Errors.Conflict($"{instance} has one copy alone. 'replicas: 2' in the file of {instance.Component} gives it another that can take its place.");
-        var to = request.To.Length == 0 ? null : state.Nodes.FindLiving(request.To) ?? throw Errors.NotFound($"There is no node '{Clip.To(request.To, Names.MaxName)}'; 'pryvd node list' shows those that there are.");
+            ?? throw Errors.Conflict($"{instance} has only one copy. 'replicas: 2' in the file of {instance.Component} adds another one that can take over.");
+        var to = request.To.Length == 0 ? null : state.Nodes.FindLiving(request.To) ?? throw Errors.NotFound($"There is no node '{Clip.To(request.To, Names.MaxName)}'; 'pryvd node list' shows all nodes.");
         return to?.Id == primary.Node
-            ? throw Errors.Conflict($"{primary.Instance} on node {to.Name} is the primary already.")
+            ? throw Errors.Conflict($"{primary.Instance} on node {to.Name} is already the primary.")
             : SwitchoverJob.Of(primary.Instance, copies.Select(copy => copy.Instance).Where(copy => copy != primary.Instance), to?.Name, request.AcceptLoss);
     }
 }

@@ -9,18 +9,19 @@ using Pryvd.Model.Users;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Deletes all data of a user (S9): in each instance that has or had it, by the hook of the component, and in the backups of the user. Nobody can take one user out of a
-/// whole copy of an instance, so those are listed with the time at which they are deleted. Each step can be repeated, and so can the job.
+/// Deletes all data of a user (S9): in every instance that has or had it, using the component's hook, and in the user's backups.
+/// A single user cannot be removed from a full copy of an instance, so such copies are listed with their expiry time. Each step,
+/// and the job as a whole, can be repeated.
 /// </summary>
 public static class UserEraseJob
 {
-    /// <summary>The value with what was deleted, one thing a line: when, in the cluster's milliseconds, and what.</summary>
+    /// <summary>Job value: the deleted items, one per line, each as a cluster time in milliseconds and a description.</summary>
     public const string Deleted = "deleted";
 
-    /// <summary>The value with what is left, in the same way; 0 for no known time.</summary>
+    /// <summary>Job value: the remaining items in the same format, with their expiry time, or 0 if it is unknown.</summary>
     public const string Remains = "remains";
 
-    /// <summary>Before what a node has deleted, among what it has left.</summary>
+    /// <summary>In a node's result, marks the lines for deleted items, as opposed to remaining ones.</summary>
     public const char Gone = '+';
 
     private const string Name = "user-erase";
@@ -35,10 +36,10 @@ public static class UserEraseJob
 
     private const string Overflow = "0 further entries that do not fit into this report; 'pryvd data list' shows all copies";
 
-    /// <summary>A node that is silent for longer is not asked.</summary>
+    /// <summary>A node that is unresponsive for longer than this is skipped.</summary>
     private static readonly TimeSpan ShortPatience = TimeSpan.FromSeconds(15);
 
-    /// <summary>One that works on backups may come back.</summary>
+    /// <summary>How long to wait for a node that has already been given work to come back.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
     public static readonly JobKind Kind = new(Name,
@@ -48,21 +49,21 @@ public static class UserEraseJob
         new("look", Look, IsFinal: true),
     ]);
 
-    /// <param name="instances">All that have or had the user's data, the home among them.</param>
+    /// <param name="instances">All instances that have or had the user's data, including the home.</param>
     public static Job Of(ClusterState state, string component, UserName user, IReadOnlyList<InstanceId> instances) => new Job
     {
         Kind = Name,
 
-        // Another job may still delete what a move left; it does that at once when the user is removed.
+        // Copies that another job has claimed are left out. That job deletes them as soon as the user is removed.
         Subjects = [UserEvent.SubjectOf(component, user.Key), .. instances.Select(instance => UserEvent.CopyOf(instance, user.Key)).Where(copy => OtherOn(state, copy, 0) is null)],
         Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
         Step = Kind.Steps[0].Name,
     }.With(UserText, user.Text).With(In, string.Join(' ', instances));
 
-    /// <summary>What a hook needs to know of such a job; null for other jobs.</summary>
+    /// <summary>Returns the hook parameters of an erase job, or null for other jobs.</summary>
     public static UserMove? Read(Job job) => job.Kind == Name ? new UserMove(job[UserText], default, default, "", IsLast: false) : null;
 
-    /// <summary>What backups of the user are called.</summary>
+    /// <summary>Returns the subject under which the user's backups are stored.</summary>
     public static string SubjectOf(Job job) => job.Subjects[0];
 
     private static StepResult Delete(Job job, StepInput input)
@@ -79,7 +80,8 @@ public static class UserEraseJob
             return StepResult.Wait(job.Message) with { Job = job with { Work = null } };
         }
 
-        // Recorded with each instance, so that one that does not run now deletes the data at its next start. The home is the last: with it the user is removed, and so are copies to read from.
+        // The removal is recorded for each instance, so that a stopped one deletes the data at its next start. The home comes
+        // last, because that removes the user and the read replicas.
         UserWish[] gone = [new UserWish(KeyOf(job), instances[at], 0, instances[at], 0) { NewName = job[UserText], Ends = true }];
         var (held, following) = (input.State.Running.Assignments.ServingOf(instances[at]), (at + 1).ToString(CultureInfo.InvariantCulture));
         if (held is null || OtherOn(input.State, UserEvent.CopyOf(instances[at], KeyOf(job)), job.Id) is not null)
@@ -96,12 +98,12 @@ public static class UserEraseJob
         return result.Turn switch
         {
             StepTurn.Done => StepResult.Wait($"deleted the data of {job[UserText]} in {held.Instance}") with { Job = Add(result.Job!.With(At, following), Deleted, input.NowMs, $"the data in {held.Instance} on {NameOf(input, held.Node)}"), Users = gone },
-            StepTurn.Halt => new StepResult(StepTurn.Fail, $"{result.Message}. {job[UserText]} is still there; 'pryvd user erase' can be given again"),
+            StepTurn.Halt => new StepResult(StepTurn.Fail, $"{result.Message}. {job[UserText]} still exists; you can run 'pryvd user erase' again"),
             _ => result,
         };
     }
 
-    /// <summary>On the node that leads. Another one begins anew with it when that is gone.</summary>
+    /// <summary>Runs on the leader's node. If that node is lost, the next leader starts again.</summary>
     private static StepResult Backups(Job job, StepInput input)
     {
         if (BackupSettings.Of(input.State.Vars).To.Length == 0)
@@ -118,12 +120,12 @@ public static class UserEraseJob
         return result.Turn switch
         {
             StepTurn.Done => TakeBackups(result.Job!, input.ResultOf(job.Work!)!.Detail, NameOf(input, job.Work!.Node), input.NowMs),
-            StepTurn.Halt => StepResult.Done(job.Message) with { Job = Left((job with { Work = null }).With(ErasePages.Cursor, ""), 0, $"backups of {job[UserText]}, if there are some").With(Problem, result.Message) },
+            StepTurn.Halt => StepResult.Done(job.Message) with { Job = Left((job with { Work = null }).With(ErasePages.Cursor, ""), 0, $"backups of {job[UserText]}, if there are any").With(Problem, result.Message) },
             _ => result,
         };
     }
 
-    /// <summary>Each node cleans what else it has, such as standbys and former homes, and says what is left.</summary>
+    /// <summary>Each node cleans its other copies, such as standbys and retired homes, and reports what remains.</summary>
     private static StepResult Look(Job job, StepInput input)
     {
         var asked = job[Asked].Split(' ');
@@ -141,10 +143,10 @@ public static class UserEraseJob
         var next = (job with { Work = null }).With(Asked, $"{job[Asked]} {node.Id}".Trim()).With(ErasePages.Cursor, "");
         if (!input.Hears(node.Id))
         {
-            return input.Waited < ShortPatience ? StepResult.Wait($"waits until {node.Name} answers") : StepResult.Wait(job.Message) with { Job = Left(next, 0, $"what {node.Name} may have, which does not answer") };
+            return input.Waited < ShortPatience ? StepResult.Wait($"waiting until {node.Name} answers") : StepResult.Wait(job.Message) with { Job = Left(next, 0, $"any copies on {node.Name}, which does not answer") };
         }
 
-        var result = WorkStep.Do(job, input, new JobWork { Node = node.Id, Action = JobWork.UserRemains, Command = job[In] }, "the copies to be cleaned", TimeSpan.MaxValue);
+        var result = WorkStep.Do(job, input, new JobWork { Node = node.Id, Action = JobWork.UserRemains, Command = job[In] }, "the cleanup of copies", TimeSpan.MaxValue);
         if (result.Turn == StepTurn.Done)
         {
             var (lines, cursor) = ErasePages.Read(input.ResultOf(job.Work!)!.Detail, node.Name);
@@ -152,7 +154,7 @@ public static class UserEraseJob
             return StepResult.Wait(job.Message) with { Job = Cleaned(following, lines, input.NowMs) };
         }
 
-        return result.Turn == StepTurn.Halt ? StepResult.Wait(job.Message) with { Job = Left(next, 0, $"what {node.Name} may have: {result.Message}") } : result;
+        return result.Turn == StepTurn.Halt ? StepResult.Wait(job.Message) with { Job = Left(next, 0, $"any copies on {node.Name}: {result.Message}") } : result;
     }
 
     private static StepResult End(Job job, StepInput input)
@@ -166,7 +168,7 @@ public static class UserEraseJob
 
             if (input.Waited < Patience)
             {
-                return StepResult.Wait($"waits until job {other.Id} has deleted what a move left");
+                return StepResult.Wait($"waiting until job {other.Id} has deleted the copy that a move left behind");
             }
 
             job = Left(job, 0, $"the data in {instance}, until job {other.Id} has deleted it");
@@ -177,9 +179,9 @@ public static class UserEraseJob
             job = Left(job, 0, $"any copies on the disks of removed machines, which the cluster cannot reach: {string.Join(", ", removed)}");
         }
 
-        var left = job[Remains].Length == 0 ? "only the name is left" : "what is left in whole copies of instances is listed with its end";
+        var left = job[Remains].Length == 0 ? "only the name is left" : "data that remains in full copies of instances is listed with its expiry time";
         var ended = WithName(job with { Work = null }, input);
-        return job[Problem].Length > 0 ? new StepResult(StepTurn.Fail, $"{job[Problem]}. 'pryvd user erase' can be given again") { Job = ended }
+        return job[Problem].Length > 0 ? new StepResult(StepTurn.Fail, $"{job[Problem]}. You can run 'pryvd user erase' again") { Job = ended }
             : new StepResult(StepTurn.End, $"the data of {job[UserText]} is deleted; {left}") { Job = ended };
     }
 
@@ -239,7 +241,7 @@ public static class UserEraseJob
 
     private static List<InstanceId> InstancesOf(Job job) => [.. job[In].Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(name => InstanceId.TryParse(name, out var instance) ? instance : throw new FormatException($"job {job.Id} names no instance"))];
 
-    /// <summary>What is recorded of an instance on a silent node is how it was before.</summary>
+    /// <summary>Also checks the node, because the recorded status of an instance on an unresponsive node is outdated.</summary>
     private static bool IsServing(StepInput input, Assignment held) => input.State.Nodes.Find(held.Node) is { } node && RouteTable.IsServing(input.State, held, node);
 
     private static string KeyOf(Job job) => UserEvent.KeyOf(job.Subjects[0]);

@@ -8,17 +8,17 @@ using Job = Pryvd.Model.Jobs.Job;
 
 namespace Pryvd.Operations;
 
-/// <summary>From the request to delete all data of a user to its job.</summary>
+/// <summary>Turns a request to delete all data of a user into a job.</summary>
 internal static class UserEraseRequest
 {
-    /// <param name="users">Those whom the cluster knows, and who has left which instance.</param>
-    /// <exception cref="Grpc.Core.RpcException">It cannot be done now; the message says why.</exception>
+    /// <param name="users">The known users, and the tombstones of removed ones.</param>
+    /// <exception cref="Grpc.Core.RpcException">The request cannot be carried out now. The message gives the reason.</exception>
     public static Job Of(ClusterState state, StoredUsers users, EraseUserRequest request)
     {
         var (name, component) = (UserRequests.Name(request.Name), UserRequests.Component(state, request.Component));
         if (CommandVersions.Behind(state, CommandVersions.Fourth) is { } behind)
         {
-            throw Errors.Conflict($"This needs pryvd 0.4 on all nodes, and {behind.Name} has an older one. Nothing was deleted.");
+            throw Errors.Conflict($"This needs pryvd 0.4 on all nodes, but {behind.Name} runs an older version. Nothing was deleted.");
         }
 
         var known = users.At(component, name.Key);
@@ -30,11 +30,11 @@ internal static class UserEraseRequest
         ];
         if (instances.Count == 0)
         {
-            throw Errors.NotFound($"There is no user {name.Text} in {component}, and there was none. Nothing was deleted; 'pryvd backup forget --user {name.Text}' deletes old backups.");
+            throw Errors.NotFound($"There is no user {name.Text} in {component}, and there never was. Nothing was deleted; 'pryvd backup forget --user {name.Text}' deletes old backups.");
         }
 
         return state.Running.Components.GetValueOrDefault(component) is { } found && !found.Spec.Hooks.ContainsKey(HookNames.Delete)
-            ? throw Errors.Conflict($"{component} has no hook {HookNames.Delete}, so the cluster cannot delete the data of one user there. Delete it in the component, and then give 'pryvd user remove {name.Text}'.")
+            ? throw Errors.Conflict($"{component} has no hook {HookNames.Delete}, so the cluster cannot delete the data of one user there. Delete it in the component, and then run 'pryvd user remove {name.Text}'.")
             : UserEraseJob.Of(state, component, name, instances);
     }
 }

@@ -2,24 +2,26 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Operations;
 
-/// <summary>A user's way from one instance to another, as the nodes of both need it.</summary>
-/// <param name="User">The name.</param>
-/// <param name="Mark">How far the target has the data; empty for nothing.</param>
-/// <param name="IsLast">The source takes no more of the user's writes.</param>
+/// <summary>A transfer of a user's data from one instance to another, as both nodes need to know it.</summary>
+/// <param name="User">The user's name.</param>
+/// <param name="Mark">The position up to which the target has the data, or empty if it has none.</param>
+/// <param name="IsLast">Whether the user's writes are frozen at the source.</param>
 public sealed record UserMove(string User, InstanceId From, InstanceId To, string Mark, bool IsLast)
 {
-    /// <summary>The stream of a copy that is kept to read from.</summary>
+    /// <summary>Name of the stream that feeds a read replica.</summary>
     public const string Replica = "replica";
 
-    /// <summary>The stream of a user's data for people; it names the user as COMPONENT/KEY in place of a copy.</summary>
+    /// <summary>
+    /// Name of the stream that exports a user's data for an operator. It identifies the user as COMPONENT/KEY instead of a
+    /// replica id.
+    /// </summary>
     public const string Given = "user-given";
 
-    /// <summary>Characters of a mark.</summary>
     public const int MostMark = 200;
 
-    /// <summary>What of the data is wanted, as the component names it; empty for all.</summary>
+    /// <summary>The part of the data to transfer, as the component names it, or empty for all of it.</summary>
     public string Part { get; init; } = "";
 
-    /// <summary>Marks go from a hook of one side to one of the other, as a variable.</summary>
+    /// <summary>A cursor is passed from a hook on one side to a hook on the other in an environment variable.</summary>
     public static bool IsMark(string text) => text.Length <= MostMark && !text.Any(char.IsControl);
 }

@@ -7,18 +7,21 @@ using Pryvd.Model.Users;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Moves the data of one user to another instance, by the hooks of the component (S2). It is copied while the user works, and what came since once more
-/// while the user cannot write. Then one entry gives the user the new home; until that, everything can be taken back.
+/// Moves one user's data to another instance, using the component's hooks (S2). The data is copied while the user is active, and
+/// the remaining changes are copied while the user's writes are frozen. A single log entry then assigns the new home. Until that
+/// entry, everything can be rolled back.
 /// </summary>
 public static class UserMoveJob
 {
-    /// <summary>Of the work that copies while the user is frozen.</summary>
+    /// <summary>Command of the work that makes the final copy while the user is frozen.</summary>
     public const string Last = "last";
 
-    /// <summary>How far the target has the data, as its hook said; the next export begins there.</summary>
+    /// <summary>
+    /// Job value: the position up to which the target has the data, as reported by its hook. The next export starts there.
+    /// </summary>
     public const string Mark = "mark";
 
-    /// <summary>The step from which on only the former copy is left to do.</summary>
+    /// <summary>The step from which on only the old copy remains to be dealt with.</summary>
     public const string AtHome = "keep";
 
     private const string Name = "user-move";
@@ -29,26 +32,26 @@ public static class UserMoveJob
     private const string Frozen = "frozen_ms";
     private const string Passes = "passes";
 
-    /// <summary>How long the copy before took. Without a mark the last one takes as long.</summary>
+    /// <summary>Job value: the duration of the previous pass. Without a cursor, the final pass takes just as long.</summary>
     private const string Took = "took_ms";
 
     private const string Seen = "seen";
     private const string Orders = "orders";
 
-    /// <summary>When the former copy may be deleted, in the cluster's time.</summary>
+    /// <summary>Job value: the cluster time at which the old copy may be deleted.</summary>
     private const string Due = "due_ms";
 
-    /// <summary>Copies while the user works: the last one shall find little to do.</summary>
+    /// <summary>Maximum number of passes while the user is active. They leave little for the final pass.</summary>
     private const int MostPasses = 5;
 
-    private const string AllowMore = "'pryvd user move --max-frozen' allows it more";
+    private const string AllowMore = "'pryvd user move --max-frozen' raises the limit";
 
     private static readonly TimeSpan Short = TimeSpan.FromSeconds(2);
 
-    /// <summary>A node that does not answer may be restarting.</summary>
+    /// <summary>An unresponsive node may just be restarting.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    /// <summary>Without these a user cannot move. The hook verify is a component's own choice.</summary>
+    /// <summary>The hooks that are required to move a user. The verify hook is optional.</summary>
     public static readonly IReadOnlyList<string> Hooks = [HookNames.Freeze, HookNames.Thaw, HookNames.Export, HookNames.Import, HookNames.Delete];
 
     public static readonly JobKind Kind = new(Name,
@@ -60,10 +63,9 @@ public static class UserMoveJob
         new("delete", Delete, IsFinal: true),
     ]);
 
-    /// <param name="user">As it is known.</param>
     /// <param name="to">Another instance of the same component.</param>
-    /// <param name="keep">How long the former home keeps its copy.</param>
-    /// <param name="frozen">How long the user may be unable to write.</param>
+    /// <param name="keep">How long the previous home retains its copy.</param>
+    /// <param name="frozen">Maximum time for which the user's writes may be frozen.</param>
     public static Job Of(User user, InstanceId to, TimeSpan keep, TimeSpan frozen) => new Job
     {
         Kind = Name,
@@ -72,48 +74,54 @@ public static class UserMoveJob
         Step = Kind.Steps[0].Name,
     }.With(UserText, user.Name).With(From, $"{user.Instance}").With(To, $"{to}").With(Keep, Text(keep)).With(Frozen, Text(frozen));
 
-    /// <summary>What a node needs to know of a job that moves a user; null for other jobs.</summary>
+    /// <summary>Returns the parameters of a user move job, or null for other jobs.</summary>
     public static UserMove? Read(Job job) => job.Kind == Name && InstanceId.TryParse(job[From], out var from) && InstanceId.TryParse(job[To], out var to)
         ? new UserMove(job[UserText], from, to, job[Mark], IsLast: job is { Step: "switch", State: JobState.Running })
         : null;
 
-    /// <summary>Until the target has nearly all of it.</summary>
+    /// <summary>Repeats passes until the target has nearly all the data.</summary>
     private static StepResult Copy(Job job, StepInput input) => UserSteps.Former(job, input, Instance(job, To), KeyOf(job)) ?? With(job, input, (source, target) => Bring(Following(job, source, target), input, target, "") switch
     {
         { Turn: StepTurn.Done, Job: { } next } when input.Waited > Short && next[Mark].Length > 0 && Number(next, Passes) < MostPasses => StepResult.Wait(job.Message) with { Job = next },
-        { Turn: StepTurn.Done, Job: { } next } when next[Mark].Length == 0 && input.Waited > Time(job, Frozen) => StepResult.TakeBack($"a copy of {job[UserText]}'s data takes {Seconds(input.Waited)}, longer than {job[UserText]} may be unable to write; {AllowMore}"),
+        { Turn: StepTurn.Done, Job: { } next } when next[Mark].Length == 0 && input.Waited > Time(job, Frozen) => StepResult.TakeBack($"copying {job[UserText]}'s data takes {Seconds(input.Waited)}, longer than the writes of {job[UserText]} may be frozen; {AllowMore}"),
         { Turn: StepTurn.Done, Job: { } next } result => result with { Job = next.With(Took, Text(input.Waited)) },
         var result => result,
     });
 
     private static StepResult Switch(Job job, StepInput input) => With(job, input, (source, target) =>
     {
-        // An instance that got another node since has the data as it was at a time that nobody knows.
+        // If either instance has moved to another node since, its data is from an unknown point in time.
         var seen = $"{source.Generation} {target.Generation}";
         if (job.Work is not null && job[Seen] != seen)
         {
-            return StepResult.TakeBack($"{job[From]} or {job[To]} was moved meanwhile");
+            return StepResult.TakeBack($"{job[From]} or {job[To]} was moved in the meantime");
         }
 
         var result = Bring(Following(job.With(Seen, seen), source, target), input, target, Last);
-        return result.Turn == StepTurn.Done ? result with
+        return result.Turn switch
         {
-            Message = $"{job[UserText]} lives in {job[To]}",
-            Users = [new UserWish(KeyOf(job), Instance(job, From), source.Generation, Instance(job, To), target.Generation)],
-        }
-            : result.Turn == StepTurn.Wait && input.Waited > Time(job, Frozen) ? StepResult.TakeBack($"the last copy took longer than {JobText.Time(Time(job, Frozen))}, in which {job[UserText]} could not write; {AllowMore}")
-            : result.Turn == StepTurn.Wait ? result with { Message = $"{job[UserText]} cannot write for about {Seconds(Time(job, Took))}: {result.Message}" }
-            : result;
+            StepTurn.Done => result with
+            {
+                Message = $"{job[UserText]} lives in {job[To]}",
+                Users = [new UserWish(KeyOf(job), Instance(job, From), source.Generation, Instance(job, To), target.Generation)],
+            },
+            StepTurn.Wait when input.Waited > Time(job, Frozen) => StepResult.TakeBack($"the final copy took longer than {JobText.Time(Time(job, Frozen))}, during which {job[UserText]} could not write; {AllowMore}"),
+            StepTurn.Wait => result with { Message = $"{job[UserText]} cannot write for about {Seconds(Time(job, Took))}: {result.Message}" },
+            _ => result,
+        };
     });
 
-    /// <summary>An instance that was stopped since the last copy began may have other data now, such as that of a backup. Then all is copied again.</summary>
+    /// <summary>
+    /// An instance that was stopped since the last pass started may now have different data, for example from a backup.
+    /// Everything is then copied again.
+    /// </summary>
     private static Job Following(Job job, Assignment source, Assignment target)
     {
         var orders = $"{source.Changed} {target.Changed}";
         return job.Work is not null || job[Orders] == orders ? job : job.With(Orders, orders).With(Mark, "");
     }
 
-    /// <summary>One copy to the target. It is done when the target has it, and knows how far.</summary>
+    /// <summary>Runs one pass to the target and records the target's new cursor.</summary>
     private static StepResult Bring(Job job, StepInput input, Assignment target, string command)
     {
         var result = WorkStep.Do(job, input, new JobWork { Node = target.Node, Action = JobWork.UserCopy, Command = command }, $"{job[UserText]}'s data", TimeSpan.MaxValue);
@@ -126,7 +134,9 @@ public static class UserMoveJob
         };
     }
 
-    /// <summary>From then on the job has only the former copy to itself: the user can be saved, removed and moved again.</summary>
+    /// <summary>
+    /// After this step the job reserves only the old copy, so the user can be backed up, removed and moved again.
+    /// </summary>
     private static StepResult ThawTarget(Job job, StepInput input)
     {
         var result = Must(job, input, HookNames.Thaw, To);
@@ -159,27 +169,38 @@ public static class UserMoveJob
             : null;
     }
 
-    /// <summary>While the new home is not well, the former copy may be the only one.</summary>
-    private static StepResult Wait(Job job, StepInput input) => input.State.Running.Assignments.ServingOf(Instance(job, To)) is { } held && input.IsGone(held.Node)
-        ? new StepResult(StepTurn.Fail, $"{job[To]} lost its node after {job[UserText]} had moved there; {job[From]} keeps what it had until then, and nobody deletes that")
-        : (IsDue(job, input) && Serving(input, Instance(job, To)) is not null) || IsUseless(job, input)
-        ? StepResult.Done(job.Message)
-        : StepResult.Wait($"{job[UserText]} lives in {job[To]}; {job[From]} keeps its copy for {JobText.Time(Time(job, Keep))}");
+    /// <summary>Retains the old copy. While the new home is unhealthy, it may be the only one.</summary>
+    private static StepResult Wait(Job job, StepInput input)
+    {
+        if (input.State.Running.Assignments.ServingOf(Instance(job, To)) is { } held && input.IsGone(held.Node))
+        {
+            return new StepResult(StepTurn.Fail, $"{job[To]} lost its node after {job[UserText]} had moved there; {job[From]} keeps its old copy, which will not be deleted");
+        }
 
-    /// <summary>Whoever leads by then. A clock that is set back meanwhile makes nobody wait for longer.</summary>
+        return (IsDue(job, input) && Serving(input, Instance(job, To)) is not null) || IsUseless(job, input)
+            ? StepResult.Done(job.Message)
+            : StepResult.Wait($"{job[UserText]} lives in {job[To]}; {job[From]} keeps its copy for {JobText.Time(Time(job, Keep))}");
+    }
+
+    /// <summary>
+    /// The due time survives a change of leader. The waited time is checked too, so that setting the clock back does not extend
+    /// the wait.
+    /// </summary>
     private static bool IsDue(Job job, StepInput input) => (Number(job, Due) is > 0 and var due && input.NowMs >= due) || input.Waited >= Time(job, Keep);
 
-    /// <summary>Nobody goes back to the copy of a user who was removed or has moved on, and one who moves back needs its place.</summary>
+    /// <summary>
+    /// The old copy is obsolete if the user was removed or has moved on. If the user is moving back, the copy is in the way.
+    /// </summary>
     private static bool IsUseless(Job job, StepInput input) => input.HomeOf(Instance(job, From).Component, KeyOf(job)) != Instance(job, To)
         || input.State.Jobs.Values.Any(other => other.IsOpen && other.Kind == Name && other[To] == job[From] && KeyOf(other) == KeyOf(job));
 
     private static StepResult Delete(Job job, StepInput input)
     {
         var result = Must(job, input, HookNames.Delete, From);
-        return result.Turn == StepTurn.Done ? result with { Message = $"{job[UserText]} moved to {job[To]}, and {job[From]} has nothing of the data any more" } : result;
+        return result.Turn == StepTurn.Done ? result with { Message = $"{job[UserText]} moved to {job[To]}, and the old copy in {job[From]} was deleted" } : result;
     }
 
-    /// <summary>The user writes again as soon as nothing is copied any more, also where the freeze has failed.</summary>
+    /// <summary>Thaws the user as soon as the copy has stopped, even if the freeze failed.</summary>
     private static StepResult ThawSource(Job job, StepInput input) => Stopped(job, input) ?? Must(job, input, HookNames.Thaw, From);
 
     private static StepResult Discard(Job job, StepInput input) => Stopped(job, input) ?? Must(job, input, HookNames.Delete, To);
@@ -188,12 +209,17 @@ public static class UserMoveJob
 
     private static StepResult Must(Job job, StepInput input, string hook, string side) => UserSteps.Must(job, input, hook, Instance(job, side));
 
-    /// <summary>Both instances run, and nothing else is done with them.</summary>
+    /// <summary>Runs a step if both instances are serving. Otherwise waits or rolls back.</summary>
     private static StepResult With(Job job, StepInput input, Func<Assignment, Assignment, StepResult> step)
     {
         var (from, to) = (Serving(input, Instance(job, From)), Serving(input, Instance(job, To)));
-        return from is not null && to is not null ? step(from, to)
-            : job.Work is null || input.Waited > Patience ? StepResult.TakeBack($"{(from is null ? job[From] : job[To])} does not run")
+        if (from is not null && to is not null)
+        {
+            return step(from, to);
+        }
+
+        return job.Work is null || input.Waited > Patience
+            ? StepResult.TakeBack($"{(from is null ? job[From] : job[To])} is not running")
             : StepResult.Wait(job.Message);
     }
 

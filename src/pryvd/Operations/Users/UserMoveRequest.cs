@@ -9,14 +9,14 @@ using User = Pryvd.Model.Users.User;
 
 namespace Pryvd.Operations;
 
-/// <summary>From the request to move a user to its job.</summary>
+/// <summary>Turns a request to move a user into a job.</summary>
 internal static class UserMoveRequest
 {
     private const long DefaultKeepMs = 600_000;
     private const long DefaultFrozenMs = 60_000;
     private const long MostMs = 7L * 24 * 3_600_000;
 
-    /// <summary>On the leader. Null when the user lives there already.</summary>
+    /// <summary>Runs on the leader. Returns null if the user is already in the target instance.</summary>
     public static PutJob? Start(ClusterState state, User user, MoveUserRequest request)
     {
         var target = request.To.Length > 0 ? Requested.Instance(request.To).First : Best(state, user.Component, user.Instance, request.MayLeave);
@@ -27,12 +27,12 @@ internal static class UserMoveRequest
 
         if (target.Component != user.Component)
         {
-            throw Errors.Invalid($"{user.Name} lives in {user.Instance}, and {target} is no instance of {user.Component}.");
+            throw Errors.Invalid($"{user.Name} lives in {user.Instance}, and {target} is not an instance of {user.Component}.");
         }
 
         if (!request.MayLeave && !Stays.Allows(state, user.Instance, target))
         {
-            throw Errors.Conflict($"The data of {user.Name} stays in its {Stays.KeyOf(state, user.Component)}, as 'stays_in' of {user.Component} says, and {target} is elsewhere. 'pryvd user move --may-leave' lets it go.");
+            throw Errors.Conflict($"The data of {user.Name} must stay in its {Stays.KeyOf(state, user.Component)} ('stays_in' of {user.Component}), and {target} is elsewhere. 'pryvd user move --may-leave' overrides that.");
         }
 
         Require(state, user.Instance, "move");
@@ -41,21 +41,19 @@ internal static class UserMoveRequest
         return JobRecords.Of(new JobChange(job, []));
     }
 
-    /// <summary>The healthy one with the fewest users.</summary>
-    /// <param name="state">Of the cluster.</param>
-    /// <param name="component">Which.</param>
-    /// <param name="except">Where the user lives; null for one who is not known.</param>
-    /// <param name="mayLeave">Whether the data may leave its place.</param>
-    /// <param name="former">Where the data of such a one was; null when nobody knows.</param>
+    /// <summary>Returns the healthy instance with the fewest users.</summary>
+    /// <param name="except">The user's current home, or null for an unknown user.</param>
+    /// <param name="mayLeave">Whether the data may leave the location that it is restricted to.</param>
+    /// <param name="former">The previous home of an unknown user, or null if there is no record of it.</param>
     public static InstanceId Best(ClusterState state, string component, InstanceId? except, bool mayLeave = false, InstanceId? former = null) => UserRequests.Takers(state, component, []).Select(taker => taker.Instance.First)
         .Where(instance => instance != except && (mayLeave || (except ?? former) is not { } home || Stays.Allows(state, home, instance)))
         .OrderBy(instance => state.UserCounts.GetValueOrDefault(instance)).ThenBy(instance => instance).Cast<InstanceId?>().FirstOrDefault()
-        ?? throw Errors.Conflict($"No {(except is null ? "" : "other ")}instance of {component} takes users now; 'pryvd component show {component}' shows them.");
+        ?? throw Errors.Conflict($"No {(except is null ? "" : "other ")}instance of {component} accepts users now; 'pryvd component show {component}' shows the instances.");
 
-    /// <param name="what">What is wanted, such as "move".</param>
+    /// <param name="what">The requested action, such as "move".</param>
     public static void Require(ClusterState state, InstanceId instance, string what)
     {
-        var held = state.Running.Assignments.ServingOf(instance) ?? throw Errors.NotFound($"There is no instance {instance}; 'pryvd component show {instance.Component}' shows those that there are.");
+        var held = state.Running.Assignments.ServingOf(instance) ?? throw Errors.NotFound($"There is no instance {instance}; 'pryvd component show {instance.Component}' shows the instances.");
         if (Missing(held) is { Length: > 0 } missing)
         {
             throw Errors.Conflict($"{instance} cannot {what} users: {missing}");
@@ -63,16 +61,24 @@ internal static class UserMoveRequest
 
         if (state.Nodes.Find(held.Node) is not { } node || !RouteTable.IsServing(state, held, node))
         {
-            throw Errors.Conflict($"{instance} is not healthy, so nothing was started; 'pryvd component explain {instance}' says why.");
+            throw Errors.Conflict($"{instance} is not healthy, so nothing was started; 'pryvd component explain {instance}' shows why.");
         }
     }
 
-    /// <summary>What the component lacks; empty for nothing.</summary>
+    /// <summary>Describes the hooks that the component lacks, or returns an empty string if it has all of them.</summary>
     public static string Missing(Assignment held) => UserMoveJob.Hooks.Where(hook => !held.Spec.Hooks.ContainsKey(hook)).ToList() is { Count: > 0 } missing
         ? $"its component has no hook {string.Join(", ", missing)}. The chapter 'Users that move' of docs/data.md says what each does."
         : "";
 
-    private static TimeSpan Time(bool isGiven, long given, long otherwise) => !isGiven ? TimeSpan.FromMilliseconds(otherwise)
-        : given is >= 0 and <= MostMs ? TimeSpan.FromMilliseconds(given)
-        : throw Errors.Invalid($"{given} ms is no time for that; it is from 0 to 7 days.");
+    private static TimeSpan Time(bool isGiven, long given, long otherwise)
+    {
+        if (!isGiven)
+        {
+            return TimeSpan.FromMilliseconds(otherwise);
+        }
+
+        return given is >= 0 and <= MostMs
+            ? TimeSpan.FromMilliseconds(given)
+            : throw Errors.Invalid($"{given} ms is out of range; the time must be from 0 to 7 days.");
+    }
 }

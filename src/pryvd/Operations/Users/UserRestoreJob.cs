@@ -6,8 +6,9 @@ using Pryvd.Model.Users;
 namespace Pryvd.Operations;
 
 /// <summary>
-/// Gives a user the data of a backup, by the hooks of the component (S5). It is fetched whole beside the instance before anything is touched. Then the
-/// user cannot write while what is there is saved and the backup takes its place. A user who was forgotten gets a home with that.
+/// Restores a user's data from a backup, using the component's hooks (S5). The backup is fetched completely before anything is
+/// changed. The user's writes are then frozen while the current data is backed up and replaced. A user who had been removed gets
+/// a home again.
 /// </summary>
 public static class UserRestoreJob
 {
@@ -17,7 +18,7 @@ public static class UserRestoreJob
     private const string Copy = "copy";
     private const string IsNew = "new";
 
-    /// <summary>What came of it, for people.</summary>
+    /// <summary>Job value: the result message for the operator.</summary>
     private const string Result = "result";
 
     public static readonly JobKind Kind = new(Name,
@@ -27,37 +28,37 @@ public static class UserRestoreJob
         new("thaw", Thaw, IsFinal: true),
     ]);
 
-    /// <summary>Only shows that a backup can be brought back.</summary>
+    /// <summary>A job that only verifies that a backup can be restored.</summary>
     public static readonly JobKind Verification = new("user-verify", [new("fetch", Fetch, WorkStep.Stop)]);
 
-    /// <param name="home">The instance that has the user's data, or shall have it.</param>
+    /// <param name="home">The instance that has or will have the user's data.</param>
     /// <param name="copy">Id of the backup.</param>
-    /// <param name="isNew">Whether the cluster does not know the user.</param>
-    /// <param name="isTest">Whether it is only tried.</param>
+    /// <param name="isNew">Whether the user is unknown to the cluster.</param>
+    /// <param name="isTest">True to only verify the backup.</param>
     public static Job Of(UserName user, InstanceId home, string copy, bool isNew, bool isTest) => new Job
     {
         Kind = (isTest ? Verification : Kind).Name,
 
-        // What is fetched lies on the node of the instance, which therefore does not move meanwhile.
+        // The fetched backup is stored on the instance's node, so the instance must not move in the meantime.
         Subjects = [UserEvent.SubjectOf(home.Component, user.Key), JobRules.SubjectOf(home)],
         Values = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal),
         Step = Kind.Steps[0].Name,
     }.With(UserText, user.Text).With(Home, $"{home}").With(Copy, copy).With(IsNew, isNew ? "yes" : "");
 
-    /// <summary>What a node needs to know of such a job; null for other jobs.</summary>
+    /// <summary>Returns the parameters of a user restore job, or null for other jobs.</summary>
     public static UserMove? Read(Job job) => job.Kind == Name || job.Kind == Verification.Name ? new UserMove(job[UserText], HomeOf(job), HomeOf(job), "", IsLast: false) : null;
 
     /// <summary>Id of the backup.</summary>
     public static string CopyOf(Job job) => job[Copy];
 
-    /// <summary>Whether the component may have nothing of the user.</summary>
+    /// <summary>Whether the component may have no data of the user.</summary>
     public static bool MayLack(Job job) => job[IsNew].Length > 0;
 
     private static StepResult Fetch(Job job, StepInput input)
     {
         var what = $"backup {job[Copy][..8]} of {job[UserText]}";
         var result = UserSteps.Former(job, input, HomeOf(job), KeyOf(job)) ?? On(job, input, JobWork.UserFetch, what);
-        return result.Turn == StepTurn.Done ? result with { Message = $"{what} is whole" } : result;
+        return result.Turn == StepTurn.Done ? result with { Message = $"{what} is complete" } : result;
     }
 
     private static StepResult Put(Job job, StepInput input)
@@ -71,7 +72,7 @@ public static class UserRestoreJob
         var home = input.State.Running.Assignments.ServingOf(HomeOf(job))!;
         if (input.HomeOf(home.Instance.Component, KeyOf(job)) is { } known && known != HomeOf(job))
         {
-            return StepResult.TakeBack($"{job[UserText]} got a home in {known} meanwhile");
+            return StepResult.TakeBack($"{job[UserText]} was given a home in {known} in the meantime");
         }
 
         var done = result.Job!.With(Result, $"{job[UserText]} has the data of backup {job[Copy][..8]} in {HomeOf(job)}{input.ResultOf(job.Work!)!.Detail}");
@@ -86,12 +87,12 @@ public static class UserRestoreJob
         return result.Turn == StepTurn.Done ? result with { Message = job[Result] } : result;
     }
 
-    /// <summary>Work on the node of the instance. Whatever goes wrong is taken back.</summary>
+    /// <summary>Runs work on the instance's node. Any failure rolls the job back.</summary>
     private static StepResult On(Job job, StepInput input, string action, string what)
     {
         if (input.State.Running.Assignments.ServingOf(HomeOf(job)) is not { Wanted: true } held || (job.Work is { } work && work.Node != held.Node))
         {
-            return StepResult.TakeBack($"{job[Home]} was stopped or moved meanwhile");
+            return StepResult.TakeBack($"{job[Home]} was stopped or moved in the meantime");
         }
 
         var result = WorkStep.Do(job, input, new JobWork { Node = held.Node, Action = action }, what, TimeSpan.MaxValue);
@@ -100,7 +101,7 @@ public static class UserRestoreJob
 
     private static StepResult TakeBack(Job job, StepInput input) => UserSteps.Stopped(job, input, JobWork.UserPut)
         ?? (input.State.Running.Assignments.ServingOf(HomeOf(job)) is not { } held ? StepResult.Done(job.Message)
-            : UserSteps.Must(job, input, new JobWork { Node = held.Node, Action = JobWork.UserBack }, $"the former data of {job[UserText]}"));
+            : UserSteps.Must(job, input, new JobWork { Node = held.Node, Action = JobWork.UserBack }, $"the previous data of {job[UserText]}"));
 
     private static InstanceId HomeOf(Job job) => InstanceId.TryParse(job[Home], out var instance) ? instance : throw new FormatException($"job {job.Id} names no instance");
 

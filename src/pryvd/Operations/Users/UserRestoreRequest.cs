@@ -5,11 +5,11 @@ using Job = Pryvd.Model.Jobs.Job;
 
 namespace Pryvd.Operations;
 
-/// <summary>From the request to bring a user's data back to its job.</summary>
+/// <summary>Turns a request to restore a user's data into a job.</summary>
 internal static class UserRestoreRequest
 {
-    /// <param name="users">Those whom the cluster knows, and who has left which instance.</param>
-    /// <exception cref="Grpc.Core.RpcException">It cannot be done now; the message says why.</exception>
+    /// <param name="users">The known users, and the tombstones of removed ones.</param>
+    /// <exception cref="Grpc.Core.RpcException">The request cannot be carried out now. The message gives the reason.</exception>
     public static Job Of(ClusterState state, StoredUsers users, RestoreBackupRequest request)
     {
         var (name, component) = (UserRequests.Name(request.User), UserRequests.Component(state, request.Component));

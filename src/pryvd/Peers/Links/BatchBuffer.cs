@@ -2,19 +2,22 @@ using System.Buffers;
 
 namespace Pryvd.Peers.Links;
 
-/// <summary>Memory for one batch after the other. What a busy time needed is let go of in a quiet one, not between a large batch and a small one.</summary>
+/// <summary>
+/// A buffer that is reused for successive batches. Memory from a busy period is released during a quiet one, not between a large
+/// batch and a small one.
+/// </summary>
 internal sealed class BatchBuffer
 {
     private const int KeptBytes = 64 * 1024;
 
-    /// <summary>So many batches are looked at together.</summary>
+    /// <summary>Number of batches after which the buffer's size is reconsidered.</summary>
     private const int Batches = 64;
 
     private ArrayBufferWriter<byte> _bytes = new();
     private int _begun;
     private int _largest;
 
-    /// <summary>An empty batch; the one before it is gone.</summary>
+    /// <summary>Returns an empty buffer. The previous batch is discarded.</summary>
     public ArrayBufferWriter<byte> Begin()
     {
         _largest = Math.Max(_largest, _bytes.WrittenCount);

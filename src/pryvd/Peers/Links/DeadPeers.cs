@@ -2,7 +2,10 @@ using System.Net.Sockets;
 
 namespace Pryvd.Peers.Links;
 
-/// <summary>When a connection counts as broken whose other side has fallen silent. The kernel looks, so that a quiet one costs nothing here.</summary>
+/// <summary>
+/// Configures when a connection to an unresponsive peer counts as broken. The kernel does the probing, so an idle connection
+/// costs this process nothing.
+/// </summary>
 internal static class DeadPeers
 {
     private const int Tcp = 6;
@@ -10,8 +13,8 @@ internal static class DeadPeers
     private const int Probes = 3;
 
     /// <summary>
-    /// For who sends. A broken network swallows what is sent, and when it is mended TCP repeats it late: up to the time again that it was broken.
-    /// A new connection gets through at once, so one on which nothing is acknowledged for 3 s is given up.
+    /// Settings for the sending side. After a network outage, TCP retransmits late, by up to the length of the outage. A new
+    /// connection works at once, so a connection is closed if nothing is acknowledged for 3 s.
     /// </summary>
     public static void NoticeSoon(Socket socket)
     {
@@ -19,7 +22,7 @@ internal static class DeadPeers
         socket.SetRawSocketOption(Tcp, TcpUserTimeout, BitConverter.GetBytes(3_000));
     }
 
-    /// <summary>For who only listens: nothing waits for it, but it must not stay for ever.</summary>
+    /// <summary>Settings for the receiving side. Nothing waits on it, but a dead connection must be closed eventually.</summary>
     public static void Notice(Socket socket) => Probe(socket, afterSeconds: 10, everySeconds: 5);
 
     private static void Probe(Socket socket, int afterSeconds, int everySeconds)

@@ -12,11 +12,10 @@ internal static class LinkDialer
 {
     private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(5);
 
-    /// <summary>A connection under TLS, and the address of this machine that it goes out from. Disposing it ends it.</summary>
-    /// <param name="address">host:port.</param>
-    /// <param name="tls">Its target host is set here.</param>
-    /// <param name="cancel">Gives up.</param>
-    /// <exception cref="RpcException">Nobody answers there, or not as the node that is meant.</exception>
+    /// <summary>Opens a TLS connection and returns it with its local source address.</summary>
+    /// <param name="address">The address as host:port.</param>
+    /// <param name="tls">The TLS options. This method sets their target host.</param>
+    /// <exception cref="RpcException">Nothing answers at the address, or a different node does.</exception>
     public static async Task<(SslStream Stream, IPAddress? Source)> DialAsync(string address, SslClientAuthenticationOptions tls, CancellationToken cancel)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -35,7 +34,7 @@ internal static class LinkDialer
             await stream.AuthenticateAsClientAsync(tls, patience.Token).ConfigureAwait(false);
             return tls.ApplicationProtocols!.Contains(stream.NegotiatedApplicationProtocol)
                 ? (stream, SourceOf(socket))
-                : throw new AuthenticationException($"it does not speak {tls.ApplicationProtocols[0]}; it may be of another version");
+                : throw new AuthenticationException($"it does not support {tls.ApplicationProtocols[0]}; it may run another version");
         }
         catch (Exception failure)
         {
@@ -54,7 +53,15 @@ internal static class LinkDialer
     private static EndPoint EndPointOf(Uri target) =>
         IPAddress.TryParse(target.DnsSafeHost, out var ip) ? new IPEndPoint(ip, target.Port) : new DnsEndPoint(target.DnsSafeHost, target.Port);
 
-    private static IPAddress? SourceOf(Socket socket) => socket.LocalEndPoint is IPEndPoint { Address: var own } ? own.IsIPv4MappedToIPv6 ? own.MapToIPv4() : own : null;
+    private static IPAddress? SourceOf(Socket socket)
+    {
+        if (socket.LocalEndPoint is not IPEndPoint { Address: var own })
+        {
+            return null;
+        }
+
+        return own.IsIPv4MappedToIPv6 ? own.MapToIPv4() : own;
+    }
 
     private static RpcException Unavailable(string why) => new(new Status(StatusCode.Unavailable, why));
 }

@@ -3,19 +3,19 @@ using System.Diagnostics;
 namespace Pryvd.Peers.Links;
 
 /// <summary>
-/// Whether the process at the other end still takes what is sent: the kernel of a machine acknowledges for one that is frozen, for as long as
-/// its buffers last, and when it thaws it would take minutes of old messages for news. Who takes messages says so with the first one that
-/// comes a second or more after it said so last.
+/// Detects whether the process at the other end still reads what is sent. The kernel acknowledges data for a frozen process until
+/// its buffers are full, and after thawing, the process would treat minutes of old messages as current. The receiver therefore
+/// acknowledges the first message that arrives a second or more after its last acknowledgement.
 /// </summary>
 internal sealed class LinkPulse(long openedAt)
 {
-    /// <summary>How often who takes messages says so at most.</summary>
+    /// <summary>Minimum interval between the receiver's acknowledgements.</summary>
     public static readonly TimeSpan Pace = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long who sends waits for it.</summary>
+    /// <summary>How long the sender waits for an acknowledgement.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
-    /// <summary>A message is answered for certain if it is sent so long after the last answer was heard.</summary>
+    /// <summary>A message sent this long after the last acknowledgement is certain to be acknowledged.</summary>
     private static readonly TimeSpan Certain = Pace + TimeSpan.FromMilliseconds(500);
 
     private long _answeredAt = openedAt;
@@ -27,8 +27,8 @@ internal sealed class LinkPulse(long openedAt)
         Volatile.Write(ref _askedAt, 0);
     }
 
-    /// <summary>False when nobody has taken what was sent for too long.</summary>
-    /// <param name="now">In the unit of <see cref="Stopwatch.GetTimestamp"/>; a message is sent now.</param>
+    /// <summary>Records that a message is being sent. Returns false if an acknowledgement is overdue.</summary>
+    /// <param name="now">The current <see cref="Stopwatch.GetTimestamp"/>.</param>
     public bool Sent(long now)
     {
         var askedAt = Volatile.Read(ref _askedAt);

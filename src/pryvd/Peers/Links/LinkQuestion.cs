@@ -2,13 +2,12 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Peers.Links;
 
-/// <summary>Opens a link only to ask.</summary>
+/// <summary>Uses a link for a single query.</summary>
 internal static class LinkQuestion
 {
-    /// <param name="stream">A new connection, which stays open.</param>
-    /// <param name="question">What the link begins with.</param>
-    /// <param name="cancel">Gives up.</param>
-    /// <exception cref="IOException">The other side ended it without an answer.</exception>
+    /// <param name="stream">A new connection, which is left open.</param>
+    /// <param name="question">The opening record.</param>
+    /// <exception cref="IOException">The other side closed the connection without answering.</exception>
     public static async Task<LinkAnswer> AskAsync(Stream stream, LinkOpening question, CancellationToken cancel)
     {
         await stream.WriteAsync(LinkRecords.Of(question), cancel).ConfigureAwait(false);

@@ -6,8 +6,8 @@ using Microsoft.AspNetCore.Connections.Features;
 namespace Pryvd.Peers.Links;
 
 /// <summary>
-/// Who reads a link for consensus messages: the thread that hears of them, by itself an item of the thread pool, which wakes one or two threads for
-/// each message. What is done with a message must be little: all sockets of the process are heard by that thread.
+/// Makes the socket event thread read a consensus link directly. By default each read is a thread pool item, which wakes one or
+/// two threads per message. Handling a message must be fast, because that thread serves all sockets of the process.
 /// </summary>
 internal static class LinkReading
 {
@@ -19,7 +19,7 @@ internal static class LinkReading
         }
     }
 
-    /// <summary>.NET has the setting for one socket, but a public name only for that of all sockets.</summary>
+    /// <summary>.NET has this setting per socket, but only the process-wide switch is public.</summary>
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "set_PreferInlineCompletions")]
     private static extern void PreferInline(Socket socket, bool value);
 }

@@ -6,7 +6,7 @@ using Pryv.Consensus.Wire;
 
 namespace Pryvd.Peers.Links;
 
-/// <summary>What stands on a link, both ways: a length of four bytes, little-endian, and as many bytes.</summary>
+/// <summary>The framing of a link in both directions: a four-byte little-endian length, followed by that many bytes.</summary>
 internal static class LinkRecords
 {
     /// <summary>The largest <see cref="Pryv.Internal.V1.LinkAnswer"/>.</summary>
@@ -37,10 +37,9 @@ internal static class LinkRecords
 
     public static PipeReader ReaderOf(Stream link, int bufferBytes) => PipeReader.Create(link, new StreamPipeReaderOptions(bufferSize: bufferBytes, leaveOpen: true));
 
-    /// <summary>Reads until the other side ends the link.</summary>
-    /// <param name="from">The link.</param>
-    /// <param name="take">Takes records off what has come. The rest, which it returns, comes again with more.</param>
-    /// <param name="over">Ends it.</param>
+    /// <summary>Reads until the other side closes the link.</summary>
+    /// <param name="take">Consumes complete records and returns the rest, which is passed again when more data has
+    /// arrived.</param>
     public static async Task ReadAsync(PipeReader from, Func<ReadOnlySequence<byte>, ValueTask<ReadOnlySequence<byte>>> take, CancellationToken over)
     {
         for (var isEnded = false; !isEnded;)
@@ -60,9 +59,9 @@ internal static class LinkRecords
         }
     }
 
-    /// <summary>The first record that comes; what follows it is left in the reader.</summary>
-    /// <exception cref="WireFormatException">It is longer than <paramref name="maxBytes"/>, or its length is none.</exception>
-    /// <exception cref="IOException">The link ended before.</exception>
+    /// <summary>Reads the first record and leaves any following data in the reader.</summary>
+    /// <exception cref="WireFormatException">The length is invalid or exceeds <paramref name="maxBytes"/>.</exception>
+    /// <exception cref="IOException">The link closed before a record arrived.</exception>
     public static async Task<byte[]> FirstAsync(PipeReader from, int maxBytes, CancellationToken cancel)
     {
         while (true)
@@ -74,7 +73,7 @@ internal static class LinkRecords
             {
                 if (TryRead(ref received, maxBytes, out var record))
                 {
-                    // More may have come with it.
+                    // More records may have arrived together with this one.
                     examined = received.Start;
                     return record.ToArray();
                 }
@@ -86,14 +85,14 @@ internal static class LinkRecords
 
             if (read.IsCompleted)
             {
-                throw new IOException("the link ended before anything was said on it");
+                throw new IOException("the link closed before any message arrived");
             }
         }
     }
 
-    /// <summary>The next record where all of it has come; what is left of <paramref name="received"/> begins after it.</summary>
-    /// <param name="record">Where it came to lie; it holds as long as what was received does.</param>
-    /// <exception cref="WireFormatException">It is longer than <paramref name="maxBytes"/>, or its length is none.</exception>
+    /// <summary>Reads the next record if it is complete, and advances <paramref name="received"/> past it.</summary>
+    /// <param name="record">A slice of the received data, valid as long as that data is.</param>
+    /// <exception cref="WireFormatException">The length is invalid or exceeds <paramref name="maxBytes"/>.</exception>
     public static bool TryRead(ref ReadOnlySequence<byte> received, int maxBytes, out ReadOnlySequence<byte> record)
     {
         record = default;
@@ -105,7 +104,7 @@ internal static class LinkRecords
 
         if (length < 0 || length > maxBytes)
         {
-            throw new WireFormatException($"a record of {(uint)length} bytes was announced on a link, {maxBytes} are taken");
+            throw new WireFormatException($"a record of {(uint)length} bytes was announced on a link, but the limit is {maxBytes}");
         }
 
         if (reader.Remaining < length)

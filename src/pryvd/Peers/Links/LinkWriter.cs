@@ -4,12 +4,12 @@ using System.Threading.Channels;
 namespace Pryvd.Peers.Links;
 
 /// <summary>
-/// Writes what waits to one connection, on the thread that brings it as long as the connection takes it at once: another
-/// thread costs more than the writing. A connection that is full goes on by itself, and nobody waits for it.
+/// Writes queued items to one connection. It writes on the caller's thread as long as writes complete synchronously, because
+/// switching threads costs more than the write. If the connection is full, writing continues in the background and no caller
+/// waits.
 /// </summary>
-/// <param name="stream">The connection.</param>
-/// <param name="waiting">What is to be written, in order.</param>
-/// <param name="write">Writes one of them as a record.</param>
+/// <param name="waiting">The items to write, in order.</param>
+/// <param name="write">Writes one item as a record.</param>
 internal sealed class LinkWriter<T>(Stream stream, ChannelReader<T> waiting, Action<IBufferWriter<byte>, T> write)
 {
     private const int MaxBatchBytes = 1024 * 1024;
@@ -18,10 +18,10 @@ internal sealed class LinkWriter<T>(Stream stream, ChannelReader<T> waiting, Act
     private readonly BatchBuffer _memory = new();
     private int _isWriting;
 
-    /// <summary>Fails when the connection does.</summary>
+    /// <summary>A task that fails when the connection fails.</summary>
     public Task Broken => _broken.Task;
 
-    /// <summary>Any thread may call it; one writes, and looks again before it ends.</summary>
+    /// <summary>Thread-safe. One thread writes, and checks the queue again before it returns.</summary>
     public void Pump()
     {
         while (waiting.Count > 0 && Interlocked.Exchange(ref _isWriting, 1) == 0)
@@ -35,10 +35,10 @@ internal sealed class LinkWriter<T>(Stream stream, ChannelReader<T> waiting, Act
         }
     }
 
-    /// <summary>Ends it.</summary>
+    /// <summary>Marks the connection as failed.</summary>
     public void Break(Exception why) => _broken.TrySetException(why);
 
-    /// <summary>False when the connection does not take it at once, or not at all.</summary>
+    /// <summary>Returns false if a write is still pending or has failed.</summary>
     private bool TryWriteAll()
     {
         while (true)
@@ -57,7 +57,7 @@ internal sealed class LinkWriter<T>(Stream stream, ChannelReader<T> waiting, Act
         }
     }
 
-    /// <summary>False when nothing waits.</summary>
+    /// <summary>Returns false if the queue is empty.</summary>
     private async Task<bool> WriteBatchAsync()
     {
         var batch = TakeBatch();
@@ -69,7 +69,7 @@ internal sealed class LinkWriter<T>(Stream stream, ChannelReader<T> waiting, Act
         return !batch.IsEmpty;
     }
 
-    /// <summary>Whatever a connection throws ends that connection and nothing else.</summary>
+    /// <summary>An exception from the connection ends only that connection.</summary>
     private async Task GoOnAsync(Task<bool> writing)
     {
         try

@@ -5,18 +5,16 @@ using Pryv.Consensus.Runner;
 
 namespace Pryvd.Peers.Links;
 
-/// <summary>A connection for a link.</summary>
-/// <param name="Stream">Disposing it ends the connection.</param>
-/// <param name="IsOver">Fires when the connection is to be given up, as another certificate is used from then on.</param>
-/// <param name="Source">The address of this machine that it goes out from; null where that is not known.</param>
+/// <summary>An open connection for a link.</summary>
+/// <param name="Stream">Disposing the stream closes the connection.</param>
+/// <param name="IsOver">Cancelled when the connection must be closed because the certificate has changed.</param>
+/// <param name="Source">The local source address, or null if it is unknown.</param>
 public sealed record OpenLink(Stream Stream, CancellationToken IsOver, IPAddress? Source = null)
 {
-    /// <summary>Writes what waits and takes the answers. Always ends with an exception: why the link is over.</summary>
-    /// <param name="writer">To <see cref="Stream"/>.</param>
-    /// <param name="answers">From <see cref="Stream"/>.</param>
-    /// <param name="mostBytes">Of one answer.</param>
-    /// <param name="take">Takes one.</param>
-    /// <param name="stop">Ends it.</param>
+    /// <summary>Writes queued items and reads the replies. Always ends with an exception that says why the link closed.</summary>
+    /// <param name="writer">Writes to <see cref="Stream"/>.</param>
+    /// <param name="answers">Reads from <see cref="Stream"/>.</param>
+    /// <param name="take">Handles one reply.</param>
     internal async Task UseAsync<T>(LinkWriter<T> writer, PipeReader answers, int mostBytes, Action<ReadOnlySequence<byte>> take, CancellationToken stop)
     {
         using var over = CancellationTokenSource.CreateLinkedTokenSource(stop, IsOver);
@@ -30,7 +28,7 @@ public sealed record OpenLink(Stream Stream, CancellationToken IsOver, IPAddress
 
         ValueTask<ReadOnlySequence<byte>> TakeAll(ReadOnlySequence<byte> received)
         {
-            // Those who waited go on here, one after the other: a thread would be woken for each otherwise.
+            // The waiting callers continue inline, one after another. Otherwise each would wake a thread.
             using var batch = Batch.Begin();
             while (LinkRecords.TryRead(ref received, mostBytes, out var record))
             {

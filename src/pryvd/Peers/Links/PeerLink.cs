@@ -9,15 +9,17 @@ using Pryv.Internal.V1;
 namespace Pryvd.Peers.Links;
 
 /// <summary>
-/// Messages to one member over one connection, in order. What does not fit in its bounded queue, or is under way
-/// when the connection breaks, is lost: Raft repeats it.
+/// Sends messages to one member over one connection, in order. Messages are dropped if the bounded queue is full or the
+/// connection breaks, and Raft resends them.
 /// </summary>
 internal sealed class PeerLink : IAsyncDisposable
 {
     private static readonly TimeSpan Moment = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>A member that comes back waits for it: it can say nothing that is current before the leader's messages have reached it.</summary>
+    /// <summary>
+    /// Short, because a returning member cannot give current answers until the leader's messages have reached it.
+    /// </summary>
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(200);
 
     private readonly Channel<Message> _queue;
@@ -43,7 +45,7 @@ internal sealed class PeerLink : IAsyncDisposable
         _running = Task.Run(RunAsync);
     }
 
-    /// <summary>Never waits; a connection that takes it at once has it when this returns.</summary>
+    /// <summary>Never blocks. If the connection is writable, the message has been written when this method returns.</summary>
     public void Send(Message message)
     {
         _queue.Writer.TryWrite(message);
@@ -54,17 +56,16 @@ internal sealed class PeerLink : IAsyncDisposable
 
         if (!pulse.Sent(_clock.GetTimestamp()))
         {
-            writer.Break(new IOException($"the node has taken nothing for {LinkPulse.Patience.TotalSeconds:F0} s; it may be frozen"));
+            writer.Break(new IOException($"the node has not acknowledged any message for {LinkPulse.Patience.TotalSeconds:F0} s; it may be frozen"));
             return;
         }
 
         writer.Pump();
     }
 
-    /// <summary>Whether a connection is there.</summary>
     public bool IsOpen => _connection is not null;
 
-    /// <summary>The other side has called us: it is back, and a pause between attempts ends at once.</summary>
+    /// <summary>Ends the current backoff, because the peer has connected to this node and so is back.</summary>
     public void Called() => _called.TrySetResult();
 
     public async ValueTask DisposeAsync()
@@ -86,7 +87,7 @@ internal sealed class PeerLink : IAsyncDisposable
             }
             catch (Exception failure)
             {
-                // Whatever it is, it is of this connection: the next one may fare better.
+                // Any failure affects only this connection, and the next one may succeed.
                 Report(failure);
             }
 
@@ -94,14 +95,15 @@ internal sealed class PeerLink : IAsyncDisposable
             if (!_stop.IsCancellationRequested)
             {
                 var wasCalled = await PauseAsync(pause).ConfigureAwait(false);
-                pause = wasCalled ? FirstPause : pause * 2 < LongestPause ? pause * 2 : LongestPause;
+                var doubled = pause * 2 < LongestPause ? pause * 2 : LongestPause;
+                pause = wasCalled ? FirstPause : doubled;
             }
         }
     }
 
     private async Task WaitForMessageAsync() => await _queue.Reader.WaitToReadAsync(_stop.Token).ConfigureAwait(false);
 
-    /// <summary>Sends until the connection breaks or the other side ends it, with its reason.</summary>
+    /// <summary>Sends until the connection breaks or the other side rejects it.</summary>
     private async Task StreamAsync()
     {
         var link = await _dial(_stop.Token).ConfigureAwait(false);
@@ -117,7 +119,7 @@ internal sealed class PeerLink : IAsyncDisposable
         }
         catch (OperationCanceledException) when (link.IsOver.IsCancellationRequested)
         {
-            // Another connection takes its place.
+            // A new connection replaces this one.
         }
         finally
         {
@@ -127,7 +129,7 @@ internal sealed class PeerLink : IAsyncDisposable
         }
     }
 
-    /// <summary>A connection that is refused is so at once; one that is there after a moment was not.</summary>
+    /// <summary>A rejection comes immediately, so a connection that is still open after a second was accepted.</summary>
     private async Task LastAsync(CancellationToken ended)
     {
         await Task.WhenAny(Task.Delay(Moment, _clock, ended)).ConfigureAwait(false);
@@ -138,7 +140,7 @@ internal sealed class PeerLink : IAsyncDisposable
         }
     }
 
-    /// <exception cref="RpcException">The other side takes no messages, or no more.</exception>
+    /// <exception cref="RpcException">The other side has rejected the link.</exception>
     private void Take(ReadOnlySequence<byte> record, LinkPulse pulse)
     {
         var answer = LinkAnswer.Parser.ParseFrom(record);
@@ -165,7 +167,10 @@ internal sealed class PeerLink : IAsyncDisposable
         }
     }
 
-    /// <summary>Whether the other side ended it: not before the shortest one, so that two sides that refuse each other do not call in a loop.</summary>
+    /// <summary>
+    /// Waits for the backoff and returns whether the peer's connection cut it short. The minimum is always waited, so that two
+    /// nodes that reject each other do not reconnect in a tight loop.
+    /// </summary>
     private async Task<bool> PauseAsync(TimeSpan pause)
     {
         using var over = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);

@@ -11,7 +11,9 @@ using Member = Pryv.Consensus.Membership.Member;
 
 namespace Pryvd.Peers.Links;
 
-/// <summary>The replica's way to the other members: two links each, so that pieces of snapshots never hold up heartbeats.</summary>
+/// <summary>
+/// The replica's transport to the other members. Each member has two links, so that snapshot chunks never delay heartbeats.
+/// </summary>
 public sealed class PeerTransport : ITransport, IAsyncDisposable
 {
     private const int ControlCapacity = 4096;
@@ -26,23 +28,23 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     private readonly ILogger _logger;
     private readonly Lock _gate = new();
 
-    /// <summary>Members that our configuration does not name (yet), by their nodes: it may be older than the leader's, who must be answered to make it newer.</summary>
+    /// <summary>
+    /// Members that the local configuration does not contain yet, by node id. The configuration may be older than the leader's,
+    /// and the leader needs replies to update it.
+    /// </summary>
     private readonly Dictionary<string, Member> _unnamed = [];
     private ImmutableArray<Member> _named = [];
     private ImmutableDictionary<MemberId, Links> _links = ImmutableDictionary<MemberId, Links>.Empty;
     private bool _closed;
 
-    /// <param name="identity">Whose messages it carries.</param>
-    /// <param name="own">Where others answer.</param>
-    /// <param name="channels">The ways to other nodes.</param>
-    /// <param name="notices">Told what the others say of their refusals.</param>
-    /// <param name="nameOf">The name of a node by its id, for people.</param>
-    /// <param name="clock">For pauses.</param>
-    /// <param name="logger">Told what fails.</param>
+    /// <param name="identity">The identity of the local log.</param>
+    /// <param name="own">The address at which peers reply.</param>
+    /// <param name="notices">Records the errors and rejections of peers.</param>
+    /// <param name="nameOf">Returns the display name for a node id.</param>
     public PeerTransport(LogIdentity identity, OwnAddress own, PeerChannels channels, PeerNotices notices, Func<string, string> nameOf, TimeProvider clock, ILogger logger) =>
         (_identity, _own, _channels, _notices, _nameOf, _clock, _logger) = (identity, own, channels, notices, nameOf, clock, logger);
 
-    /// <summary>A peer is of a later epoch than this member: its time is over.</summary>
+    /// <summary>Raised when a peer is in a later epoch, which means that this member's epoch has ended.</summary>
     public event Action<Epoch>? NewerEpoch;
 
     public void Send(Message message)
@@ -53,20 +55,20 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
         }
     }
 
-    /// <summary>Members that are elsewhere than the configuration says.</summary>
+    /// <summary>Members whose current address differs from the one in the configuration.</summary>
     public IEnumerable<PeerAddress> Moved => _channels.Places.Moved.Where(seen => RecordedOf(seen.Node) == seen.Recorded)
         .Select(seen => new PeerAddress { NodeId = seen.Node, Address = seen.Address });
 
-    /// <summary>A node has called this one: it can be reached, and waits for what this one has to say.</summary>
-    /// <param name="node">Its id.</param>
-    /// <param name="address">Where it says it is; empty when it does not say.</param>
+    /// <summary>Called when a node connects to this one, which shows that it is reachable and waiting for messages.</summary>
+    /// <param name="node">The node's id.</param>
+    /// <param name="address">The address that the node reports, or empty if it reports none.</param>
     public void Called(string node, string address)
     {
-        // What a node says that the configuration does not name yet is kept for when it does.
+        // The address of a node that is not in the configuration yet is remembered for later.
         var recorded = RecordedOf(node);
         if (address.Length > 0 && _channels.Places.Said(node, address, recorded ?? address) && recorded is not null)
         {
-            _logger.LogInformation("Node {Node} is at {Address} now", _nameOf(node), address);
+            _logger.LogInformation("Node {Node} is now at {Address}", _nameOf(node), address);
             Redial(node);
         }
 
@@ -87,8 +89,9 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
     }
 
     /// <summary>
-    /// Members that are answered although our configuration does not name them: we know none yet, or an old one. Their addresses come with the
-    /// join, and with each link that they open. A node has one, the last that it named; the bound is that of a configuration.
+    /// Adds members that must get replies although the local configuration, which is empty or outdated, does not contain them.
+    /// Their addresses come with the join and with each link that they open. Only the latest member of each node is kept, and the
+    /// total is limited to the size of a configuration.
     /// </summary>
     public void Introduce(IEnumerable<Member> members)
     {
@@ -113,7 +116,9 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
         }
     }
 
-    /// <summary>Links to exactly those who are named or were introduced; where both say an address, the configuration's counts.</summary>
+    /// <summary>
+    /// Keeps links to exactly the configured and introduced members. If both give an address, the configuration wins.
+    /// </summary>
     private void OpenAndClose()
     {
         if (_closed)
@@ -178,7 +183,7 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
 
     private string? RecordedOf(string node) => _named.FirstOrDefault(member => member.Node == node && member.Id != _identity.Member)?.Address;
 
-    /// <summary>An attempt at the former address would go on for seconds.</summary>
+    /// <summary>Reopens the links, because a connection attempt to the previous address would take seconds to fail.</summary>
     private void Redial(string node)
     {
         lock (_gate)

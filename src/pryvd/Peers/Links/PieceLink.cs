@@ -6,14 +6,14 @@ using Pryv.Internal.V1;
 namespace Pryvd.Peers.Links;
 
 /// <summary>
-/// Pieces of a stream on a connection of their own, each with its length and kind before it. Data is passed on as it is: as gRPC messages it cost
-/// several times the processor time.
+/// The framing of a stream on its own connection: each chunk is preceded by its length and kind. Data is sent raw, because gRPC
+/// messages cost several times as much CPU.
 /// </summary>
 internal static class PieceLink
 {
     public const int HeaderBytes = 5;
 
-    /// <summary>Longer pieces are no pieces.</summary>
+    /// <summary>Longer chunks are rejected.</summary>
     public const int MostBytes = 1 << 20;
 
     public enum Kind : byte
@@ -23,14 +23,14 @@ internal static class PieceLink
         /// <summary>A <see cref="StreamPiece"/> without data.</summary>
         Message,
 
-        /// <summary>Nothing more comes in this direction.</summary>
+        /// <summary>Ends the stream in this direction.</summary>
         End,
 
-        /// <summary>A <see cref="LinkAnswer"/> that says why nothing more comes.</summary>
+        /// <summary>A <see cref="LinkAnswer"/> with the reason why the stream was rejected.</summary>
         Refusal,
     }
 
-    /// <summary>Header and content in one, so that they are sent together.</summary>
+    /// <summary>Combines header and content, so that they are sent in one write.</summary>
     public static byte[] FrameOf(Kind kind, ReadOnlySpan<byte> content)
     {
         var frame = new byte[HeaderBytes + content.Length];
@@ -41,7 +41,7 @@ internal static class PieceLink
     }
 }
 
-/// <summary>Reads pieces. The data of one is good until the next is read.</summary>
+/// <summary>Reads chunks. A chunk's data is valid until the next one is read.</summary>
 internal sealed class PieceReader(Func<CancellationToken, Task<Stream>> from) : IAsyncStreamReader<StreamPiece>
 {
     private byte[] _buffer = new byte[PieceLink.HeaderBytes];
@@ -60,7 +60,7 @@ internal sealed class PieceReader(Func<CancellationToken, Task<Stream>> from) : 
         var (length, kind) = (BinaryPrimitives.ReadInt32LittleEndian(_buffer), (PieceLink.Kind)_buffer[PieceLink.HeaderBytes - 1]);
         if (length is < 0 or > PieceLink.MostBytes)
         {
-            throw new RpcException(new Status(StatusCode.Internal, $"{length} bytes are no piece of a stream"));
+            throw new RpcException(new Status(StatusCode.Internal, $"invalid stream chunk length: {length} bytes"));
         }
 
         _buffer = _buffer.Length < length ? new byte[length] : _buffer;
@@ -77,12 +77,20 @@ internal sealed class PieceReader(Func<CancellationToken, Task<Stream>> from) : 
         }
 
         _isOver = kind == PieceLink.Kind.End;
-        Current = kind == PieceLink.Kind.Data ? new StreamPiece { Data = UnsafeByteOperations.UnsafeWrap(content) } : _isOver ? Current : StreamPiece.Parser.ParseFrom(content.Span);
+        if (kind == PieceLink.Kind.Data)
+        {
+            Current = new StreamPiece { Data = UnsafeByteOperations.UnsafeWrap(content) };
+        }
+        else if (!_isOver)
+        {
+            Current = StreamPiece.Parser.ParseFrom(content.Span);
+        }
+
         return !_isOver;
     }
 }
 
-/// <summary>Writes pieces, for either end.</summary>
+/// <summary>Writes chunks, on either the client or the server side.</summary>
 internal sealed class PieceWriter(Func<CancellationToken, Task<Stream>> to) : IClientStreamWriter<StreamPiece>, IServerStreamWriter<StreamPiece>
 {
     public WriteOptions? WriteOptions { get; set; }

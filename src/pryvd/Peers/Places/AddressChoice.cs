@@ -3,16 +3,16 @@ using System.Net.Sockets;
 
 namespace Pryvd.Peers.Places;
 
-/// <summary>Which address of this machine others are told, where none is configured.</summary>
+/// <summary>Chooses the address of this machine to advertise when none is configured.</summary>
 internal static class AddressChoice
 {
     /// <summary>
-    /// The address from which the machine speaks to its peers. While it has a way to none of them the last address stays: a switch or a DHCP server may
-    /// start later than the machine.
+    /// Returns the source address that the machine uses to reach its peers. While no peer has a route, the last address is kept,
+    /// because a switch or DHCP server may start later than the machine.
     /// </summary>
-    /// <param name="last">The address until now; null when there was none.</param>
-    /// <param name="sources">For each peer the address from which it is spoken to; null where there is no way to it.</param>
-    /// <param name="own">All addresses of the machine, for a node that has no peers yet.</param>
+    /// <param name="last">The current address, or null if there is none.</param>
+    /// <param name="sources">The source address for each peer, or null for a peer without a route.</param>
+    /// <param name="own">Lists all addresses of the machine, for a node that has no peers yet.</param>
     public static IPAddress Among(IPAddress? last, IReadOnlyCollection<IPAddress?> sources, Func<IEnumerable<MachineAddress>> own)
     {
         var usable = sources.OfType<IPAddress>().Where(MayReachOthers).ToList();
@@ -25,7 +25,7 @@ internal static class AddressChoice
         return sources.Contains(null) && last is not null ? last : Likeliest(last, own());
     }
 
-    /// <summary>Loopback only where the machine has nothing else.</summary>
+    /// <summary>Returns loopback only if the machine has no other address.</summary>
     private static IPAddress Likeliest(IPAddress? last, IEnumerable<MachineAddress> own)
     {
         var best = own.Where(item => MayReachOthers(item.Address))
@@ -36,12 +36,15 @@ internal static class AddressChoice
 
     private const int Doubtful = 4;
 
-    /// <summary>An address without a link may get it in a moment; one that only this machine's containers reach, or that was drawn because no DHCP server answered, stays as it is.</summary>
+    /// <summary>
+    /// An interface that is down may come up shortly. A container bridge address or a link-local address (assigned because DHCP
+    /// failed) will not improve, so its penalty is higher.
+    /// </summary>
     private static int Doubt(MachineAddress item) =>
         (IsSelfMade(item.Address) ? 2 * Doubtful : 0) + (item is { IsBridge: true, HasGateway: false } ? Doubtful : 0) + (item.IsUp ? 0 : 2) + (item.HasGateway ? 0 : 1);
 
     private static bool MayReachOthers(IPAddress address) => !IPAddress.IsLoopback(address) && !address.IsIPv6LinkLocal;
 
-    /// <summary>169.254.0.0/16.</summary>
+    /// <summary>Whether the address is in 169.254.0.0/16.</summary>
     private static bool IsSelfMade(IPAddress address) => address.AddressFamily == AddressFamily.InterNetwork && address.GetAddressBytes() is [169, 254, ..];
 }

@@ -3,11 +3,10 @@ using System.Net.NetworkInformation;
 
 namespace Pryvd.Peers.Places;
 
-/// <summary>An address of this machine.</summary>
-/// <param name="Address">IPv4 or IPv6.</param>
-/// <param name="HasGateway">The way out of the machine's own networks leads over its interface.</param>
-/// <param name="IsBridge">Its interface is a bridge, as those for containers and virtual machines are.</param>
-/// <param name="IsUp">Its interface has a link.</param>
+/// <summary>An IPv4 or IPv6 address of this machine.</summary>
+/// <param name="HasGateway">Whether its interface has a gateway.</param>
+/// <param name="IsBridge">Whether its interface is a bridge, as used for containers and virtual machines.</param>
+/// <param name="IsUp">Whether its interface has a link.</param>
 internal sealed record MachineAddress(IPAddress Address, bool HasGateway, bool IsBridge, bool IsUp)
 {
     public static IReadOnlyList<MachineAddress> All() => [.. NetworkInterface.GetAllNetworkInterfaces().SelectMany(Of)];

@@ -5,15 +5,19 @@ using Pryvd.Hosting;
 namespace Pryvd.Peers.Places;
 
 /// <summary>
-/// Where this node is reached: as configured; else where its peer port is bound; else, where it is bound on all interfaces, at the address from which
-/// the machine speaks to its peers. That one may change while the daemon runs.
+/// The address at which this node is reachable. It is the configured address, or else the address that the peer port is bound to.
+/// If the port is bound to all interfaces, it is the source address for reaching the peers, which may change while the daemon
+/// runs.
 /// </summary>
 public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
 {
-    /// <summary>So many peers say enough.</summary>
+    /// <summary>Checking the routes to this many peers is sufficient.</summary>
     private const int PeersAsked = 8;
 
-    /// <summary>To list all addresses takes milliseconds. A node without peers does so again after this time, or when it lost its address.</summary>
+    /// <summary>
+    /// Listing all addresses takes milliseconds. A node without peers repeats it at this interval, or when it has lost its
+    /// address.
+    /// </summary>
     private static readonly TimeSpan ListPace = TimeSpan.FromSeconds(10);
 
     private readonly PeerNames _names = new(clock);
@@ -21,22 +25,25 @@ public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
     private volatile IPAddress? _found;
     private long _listedAt;
 
-    /// <summary>host:port under which peers reach this node.</summary>
+    /// <summary>The host:port at which peers reach this node.</summary>
     public string Current => ToldFrom(Local);
 
     /// <summary>
-    /// The address of this machine at which peers reach what listens on it: the one that is configured, if it is one of this machine's. It may be a name
-    /// that stands for loopback here, or an address that is translated on the way.
+    /// The local IP address at which peers reach services on this machine. The configured address is used only if it belongs to
+    /// this machine, since it may be a name that resolves to loopback here or an address behind NAT.
     /// </summary>
     public IPAddress Local => IsBound ? options.Listen.Address : _found ??= AddressChoice.Among(null, [], Own);
 
     private bool IsBound => !options.Listen.Address.Equals(IPAddress.Any) && !options.Listen.Address.Equals(IPAddress.IPv6Any);
 
-    /// <summary>host:port for a peer to which a connection goes from <paramref name="source"/>: a machine in two networks has one for each.</summary>
+    /// <summary>
+    /// Returns the host:port to advertise on a connection from <paramref name="source"/>. A machine in two networks has one for
+    /// each.
+    /// </summary>
     public string ToldFrom(IPAddress source) => options.Advertise?.ToString()
         ?? new IPEndPoint(IsBound || !IsServed(source) ? Local : source, options.Listen.Port).ToString();
 
-    /// <summary>The cluster's record of this node, from before the daemon started.</summary>
+    /// <summary>Starts from the address that the cluster recorded for this node before the daemon started.</summary>
     public void Recall(string address)
     {
         if (!IsBound && IPEndPoint.TryParse(address, out var last))
@@ -45,8 +52,8 @@ public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
         }
     }
 
-    /// <summary>Looks at the routes to the peers, whose names may have to be resolved for it.</summary>
-    /// <param name="peers">host:port of each; none for a node that is alone.</param>
+    /// <summary>Updates the address from the routes to the peers, resolving their names if necessary.</summary>
+    /// <param name="peers">The host:port of each peer. Empty for a single node.</param>
     public async Task LookAsync(IEnumerable<string> peers)
     {
         if (IsBound)
@@ -77,6 +84,8 @@ public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
         return MachineAddress.All().Where(own => IsServed(own.Address));
     }
 
-    /// <summary>A port that is bound to 0.0.0.0 is not reached over IPv6; one that is bound to :: is reached over both.</summary>
+    /// <summary>
+    /// A port bound to 0.0.0.0 is not reachable over IPv6. A port bound to :: is reachable over both protocols.
+    /// </summary>
     private bool IsServed(IPAddress address) => address.AddressFamily == AddressFamily.InterNetwork || options.Listen.AddressFamily == AddressFamily.InterNetworkV6;
 }

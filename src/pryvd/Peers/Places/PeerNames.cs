@@ -4,15 +4,18 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Peers.Places;
 
-/// <summary>The IP addresses of peers, for a look that is taken every second: a name is resolved again only after a while. Connections do not use this, they resolve a name each time.</summary>
+/// <summary>
+/// Caches the IP addresses of peers for the address check that runs every second. Connections do not use this cache and resolve
+/// the name each time.
+/// </summary>
 internal sealed class PeerNames(TimeProvider clock)
 {
     private static readonly TimeSpan Lasting = TimeSpan.FromSeconds(30);
 
     private Dictionary<string, (long At, IPAddress? Address)> _known = [];
 
-    /// <param name="peers">host:port of each.</param>
-    /// <returns>One for each, null where its name is not known.</returns>
+    /// <param name="peers">The host:port of each peer.</param>
+    /// <returns>One address per host, or null if its name does not resolve.</returns>
     public async Task<IReadOnlyList<IPAddress?>> ResolveAsync(IReadOnlyCollection<string> peers)
     {
         var now = new Dictionary<string, (long At, IPAddress? Address)>();
@@ -36,7 +39,7 @@ internal sealed class PeerNames(TimeProvider clock)
 
         try
         {
-            // Debian's /etc/hosts has a machine's own name at 127.0.1.1, before its address if that is there, too.
+            // Debian's /etc/hosts maps the machine's own name to 127.0.1.1, ahead of its real address.
             return (await Dns.GetHostAddressesAsync(host).ConfigureAwait(false)).OrderBy(IPAddress.IsLoopback).FirstOrDefault();
         }
         catch (Exception unknown) when (unknown is SocketException or ArgumentException)

@@ -3,14 +3,14 @@ using System.Net.Sockets;
 
 namespace Pryvd.Peers.Places;
 
-/// <summary>From which address this machine speaks to a peer, by the kernel's routes. Nothing is sent for it.</summary>
+/// <summary>Asks the kernel's routing table for the source address that is used to reach a peer. No packet is sent.</summary>
 internal static class PeerRoutes
 {
     private const int IPv6 = 41;
     private const int AddressPreferences = 72;
     private const int PreferPublic = 2;
 
-    /// <summary>Null when there is no way to it now.</summary>
+    /// <summary>Returns null if there is currently no route to the peer.</summary>
     public static IPAddress? SourceFor(IPAddress peer)
     {
         try
@@ -26,10 +26,10 @@ internal static class PeerRoutes
         }
     }
 
-    /// <summary>Whether it is an address of this machine that is not loopback.</summary>
+    /// <summary>Whether the address belongs to this machine and is not loopback.</summary>
     public static bool IsOwn(IPAddress address) => !IPAddress.IsLoopback(address) && address.Equals(SourceFor(address));
 
-    /// <summary>Of several IPv6 addresses not the one that privacy extensions replace every day.</summary>
+    /// <summary>Avoids the temporary IPv6 address that privacy extensions replace every day.</summary>
     public static void PreferLasting(Socket socket)
     {
         if (socket.AddressFamily == AddressFamily.InterNetworkV6)

@@ -5,9 +5,9 @@ using Pryvd.Hosting;
 namespace Pryvd.Peers.Places;
 
 /// <summary>
-/// Where nodes were met, which may be elsewhere than the cluster's record says: the record is old until a leader has changed it, and names one address of
-/// a machine in two networks. A node says where it is when it calls, and members hand it on to each other. It need not be checked who says so, since a
-/// node is known by its certificate wherever it is called.
+/// The addresses at which nodes were actually reached. They may differ from the cluster's record, which is outdated until a
+/// leader updates it and holds only one address for a machine in two networks. A node reports its address when it connects, and
+/// members pass it on. The source need not be verified, because every connection checks the node's certificate.
 /// </summary>
 public sealed class Whereabouts
 {
@@ -15,17 +15,24 @@ public sealed class Whereabouts
 
     private readonly ConcurrentDictionary<string, Sighting> _seen = new();
 
-    /// <summary>Where a node may be, the likeliest first. A record that changed is newer than what was seen before.</summary>
-    public IReadOnlyList<string> Of(string node, string recorded) =>
-        !_seen.TryGetValue(node, out var seen) ? [recorded]
-        : seen.Recorded == recorded ? [.. seen.Addresses.Append(recorded).Distinct()]
-        : [.. seen.Addresses.Prepend(recorded).Distinct()];
+    /// <summary>
+    /// Returns the addresses to try, the most likely first. A changed record takes precedence over earlier observations.
+    /// </summary>
+    public IReadOnlyList<string> Of(string node, string recorded)
+    {
+        if (!_seen.TryGetValue(node, out var seen))
+        {
+            return [recorded];
+        }
 
-    /// <summary>Those that are elsewhere.</summary>
+        return seen.Recorded == recorded ? [.. seen.Addresses.Append(recorded).Distinct()] : [.. seen.Addresses.Prepend(recorded).Distinct()];
+    }
+
+    /// <summary>The nodes whose observed address differs from the recorded one.</summary>
     public IEnumerable<(string Node, string Recorded, string Address)> Moved =>
         _seen.Select(item => (item.Key, item.Value.Recorded, Address: item.Value.Addresses[0])).Where(item => item.Address != item.Recorded);
 
-    /// <summary>The node itself says where it is. True when it is to be called elsewhere than before.</summary>
+    /// <summary>Records an address that the node itself reported. Returns true if its preferred address has changed.</summary>
     public bool Said(string node, string address, string recorded)
     {
         var known = Of(node, recorded);
@@ -38,7 +45,7 @@ public sealed class Whereabouts
         return known[0] != address;
     }
 
-    /// <summary>Another member says where it is.</summary>
+    /// <summary>Records an address that another member reported for the node.</summary>
     public void Heard(string node, string address, string recorded)
     {
         var known = Of(node, recorded);
@@ -48,8 +55,8 @@ public sealed class Whereabouts
         }
     }
 
-    /// <summary>Tries the addresses of a node in turn, and keeps the one that it answered at.</summary>
-    /// <exception cref="RpcException">It answers at none; why not at the likeliest.</exception>
+    /// <summary>Tries a node's addresses in turn and remembers the one that answered.</summary>
+    /// <exception cref="RpcException">No address answered. This is the error of the most likely one.</exception>
     public async Task<T> DialAsync<T>(string node, string recorded, Func<string, Task<T>> dial)
     {
         RpcException? first = null;
@@ -70,7 +77,7 @@ public sealed class Whereabouts
         throw first!;
     }
 
-    /// <summary>Who dials something else fails in ways that nobody expects.</summary>
+    /// <summary>Dialing a malformed address would throw exceptions that callers do not expect.</summary>
     private static bool IsAddress(string text) => HostAndPort.Parse(text, DaemonOptions.DefaultPeerPort) is not null;
 
     private void Put(string node, string recorded, IEnumerable<string> addresses) => _seen[node] = new Sighting(recorded, [.. addresses.Take(MostOfOne)]);

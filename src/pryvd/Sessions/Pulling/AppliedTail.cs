@@ -2,14 +2,15 @@ using Pryv.Consensus;
 
 namespace Pryvd.Sessions.Pulling;
 
-/// <summary>The entries applied last, in a ring in memory: observers that keep up are served from here, without a look at the disk.</summary>
-/// <param name="applied">What was applied before.</param>
-/// <param name="onlyWhileRead">
-/// Whether there is a log, too, that serves those who come anew. Then nothing is kept while nobody reads here: entries that were held for a second or two
-/// for no one, and copied by each collection meanwhile, cost a cluster under load 6 % of its writes.
-/// </param>
-/// <param name="maxEntries">How many are kept.</param>
-/// <param name="maxBytes">And how large they are together.</param>
+/// <summary>
+/// In-memory ring buffer of the most recently applied entries. Observers that keep up are served from it without disk reads.
+/// </summary>
+/// <param name="applied">The applied index at creation.</param>
+/// <param name="onlyWhileRead">True if there is also a log that can serve new readers. Entries are then kept only while there are
+/// readers: holding unread entries for a second or two, copied by every garbage collection, cost a loaded cluster 6 % of its
+/// write throughput.</param>
+/// <param name="maxEntries">Maximum number of entries.</param>
+/// <param name="maxBytes">Maximum total size of the entries.</param>
 internal sealed class AppliedTail(
     LogIndex applied, bool onlyWhileRead, int maxEntries = AppliedTail.DefaultEntries, long maxBytes = AppliedTail.DefaultBytes)
 {
@@ -22,7 +23,7 @@ internal sealed class AppliedTail(
     private int _count;
     private long _bytes;
 
-    /// <summary>How many came since somebody last read.</summary>
+    /// <summary>Number of entries added since the last read.</summary>
     private long _unread = onlyWhileRead ? maxEntries : 0;
 
     public void Add(IReadOnlyList<Entry> entries)
@@ -55,7 +56,7 @@ internal sealed class AppliedTail(
         }
     }
 
-    /// <summary>A snapshot took the place of what was applied.</summary>
+    /// <summary>Empties the buffer after a snapshot has replaced the state.</summary>
     public void Clear(LogIndex snapshot)
     {
         lock (_gate)
@@ -66,8 +67,8 @@ internal sealed class AppliedTail(
     }
 
     /// <summary>
-    /// Entries after an index, at least one while there are any; null when the next one is not here any more. What is just being
-    /// applied comes a moment after it can be seen in the state.
+    /// Returns the entries after an index, at least one if there are any, or null if the next entry is no longer buffered. An
+    /// entry appears here shortly after it becomes visible in the state.
     /// </summary>
     public IReadOnlyList<Entry>? TryRead(LogIndex after, int room)
     {

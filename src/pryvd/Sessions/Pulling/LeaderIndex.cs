@@ -7,13 +7,15 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Sessions.Pulling;
 
-/// <summary>An observer's linearizable reads: the leader confirms that it leads and says what is committed.</summary>
+/// <summary>
+/// Supports linearizable reads on an observer: asks the leader to confirm its leadership and return the commit index.
+/// </summary>
 internal static class LeaderIndex
 {
     public const string Method = "/pryv.internal.v1.Peer/ReadIndex";
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    /// <summary>Null when no leader could confirm it now.</summary>
+    /// <summary>Returns null if no leader could confirm the index.</summary>
     public static async Task<LogIndex?> AskAsync(ClusterSession session, CancellationToken stop)
     {
         if (session.Leader is not { } leader)
@@ -34,7 +36,7 @@ internal static class LeaderIndex
         }
         catch (Exception failure) when (failure is RpcException or TimeoutException or OperationCanceledException)
         {
-            // Whoever waits asks again until its own deadline, and says then what was not there.
+            // The caller retries until its own deadline and then reports the failure.
             return null;
         }
     }

@@ -5,7 +5,9 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Sessions.Pulling;
 
-/// <summary>The file that says that the state in a data folder is an observer's, and of which epoch; members have a log in its place.</summary>
+/// <summary>
+/// The file that marks the state in a data directory as an observer's, and records its epoch. Members have a log instead.
+/// </summary>
 internal static class ObserverMark
 {
     private const string Header = "pryvd observer, epoch ";
@@ -20,7 +22,7 @@ internal static class ObserverMark
         var text = File.ReadAllText(folder.ObserverPath);
         return text.StartsWith(Header, StringComparison.Ordinal) && long.TryParse(text.AsSpan(Header.Length).Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var epoch)
             ? new Epoch(epoch)
-            : throw new SessionException($"{folder.ObserverPath} does not hold what it should; delete it, and the node gets its state anew from its peers.");
+            : throw new SessionException($"{folder.ObserverPath} has invalid content. Delete it, and the node will fetch its state from its peers again.");
     }
 
     public static void Write(DataFolder folder, Epoch epoch)

@@ -11,7 +11,10 @@ using Pryvd.Store;
 
 namespace Pryvd.Sessions.Pulling;
 
-/// <summary>This node as an observer: it has the state, but no log and no place in the configuration; it pulls what is committed.</summary>
+/// <summary>
+/// This node as an observer. It has the state but no log, is not in the Raft configuration, and pulls committed entries from
+/// another node.
+/// </summary>
 public sealed class ObserverSession : ClusterSession
 {
     private static readonly int CheckpointEntries = new ReplicaOptions().CheckpointEntries;
@@ -57,25 +60,32 @@ public sealed class ObserverSession : ClusterSession
 
     public override Task<Exception?> Ended => _ended.Task;
 
-    /// <summary>Nothing here runs in a loop that could stall unseen: a silent upstream is left.</summary>
+    /// <summary>
+    /// Always the current time. An observer has no loop that could stall unnoticed, because it disconnects from an unresponsive
+    /// upstream.
+    /// </summary>
     public override long LastStepTimestamp => Stopwatch.GetTimestamp();
 
     public override int? Depth => IsAttached && _upstream is { Said.Depth: >= 0 } upstream ? upstream.Said.Depth + 1 : null;
 
-    /// <summary>Others take a node of the configuration for a root of the tree; one that only is about to become a member must not be one.</summary>
+    /// <summary>
+    /// A node in the Raft configuration is treated as a root of the pull tree, so an observer that is about to become a member
+    /// must not serve.
+    /// </summary>
     public override bool MayServe => Store.Applied > LogIndex.Zero && IsAttached && _upstream!.IsPlanned && Depth < PullLimits.MaxDepth
         && !Configuration.Members.Values.Any(m => m.Node == NodeId);
 
-    /// <summary>Whom it pulls from, or pulled from last.</summary>
+    /// <summary>The current or most recent upstream.</summary>
     public UpstreamStanding? Upstream => _upstream;
 
-    /// <summary>Whether the upstream gave a sign of life lately.</summary>
+    /// <summary>Whether the upstream has responded recently.</summary>
     public bool IsAttached { get; private set; }
 
-    /// <summary>An upstream is of a newer epoch than what is here: the state is to be had anew.</summary>
+    /// <summary>Raised when an upstream is in a newer epoch than this node, so the state must be fetched again.</summary>
     public event Action<Epoch>? Outdated;
 
-    /// <exception cref="SessionException">This machine is a copy of the node, or its disk an older one.</exception>
+    /// <summary>Opens the state, runs the start checks and starts pulling.</summary>
+    /// <exception cref="SessionException">This machine is a clone of the node, or its disk is an older copy.</exception>
     public static async Task<ObserverSession> StartAsync(SessionParts parts, Epoch epoch, CancellationToken stop)
     {
         var store = await parts.OpenStateAsync().ConfigureAwait(false);
@@ -110,7 +120,7 @@ public sealed class ObserverSession : ClusterSession
     }
 
     public override Task<ProposalResult> ProposeAsync(CommandEnvelope envelope) =>
-        Task.FromResult(new ProposalResult(ProposalStatus.NotLeader, LogIndex.Zero, null, "an observer does not lead"));
+        Task.FromResult(new ProposalResult(ProposalStatus.NotLeader, LogIndex.Zero, null, "an observer cannot be the leader"));
 
     public override IReadOnlyList<Entry>? ReadApplied(LogIndex after, int maxBytes) =>
         after >= Store.Applied ? [] : StateMachine.Tail.TryRead(after, maxBytes);
@@ -130,14 +140,14 @@ public sealed class ObserverSession : ClusterSession
         }
     }
 
-    /// <summary>A frame came in.</summary>
+    /// <summary>Records the upstream's status from a received frame.</summary>
     internal void Hear(UpstreamStanding standing)
     {
         var before = Leader;
         (_upstream, IsAttached) = (standing, true);
         if (standing.Said.StateAgeMs >= 0)
         {
-            // What the upstream has is what was committed so long before it said so.
+            // The upstream's state was current StateAgeMs before it sent the frame.
             var asOf = standing.HeardAt - (long)(standing.Said.StateAgeMs / 1000.0 * Stopwatch.Frequency);
             _age.Heard(new LogIndex(standing.Said.Applied), Store.Applied, asOf);
         }
@@ -160,7 +170,7 @@ public sealed class ObserverSession : ClusterSession
     {
         Stop();
 
-        // It may have waited for room on a full disk, and was told that nobody waits any more.
+        // The pull task may have been waiting for free disk space and failed when that wait was aborted.
         await Task.WhenAny(_pulling).ConfigureAwait(false);
         _stop.Dispose();
     }

@@ -5,16 +5,19 @@ using Pryvd.Store;
 
 namespace Pryvd.Sessions.Pulling;
 
-/// <summary>Copies of the state for observers that need one. There is one at a time, shared by all, as long as entries go on from it; a few are sent at once.</summary>
+/// <summary>
+/// Provides state snapshots to observers. All observers share one snapshot for as long as the entries after it are available.
+/// Only a few transfers run at once.
+/// </summary>
 internal sealed class PullCopies(StateStore store, string folder) : IDisposable
 {
     private readonly SemaphoreSlim _making = new(1);
     private PullCopy? _current;
 
-    /// <summary>How many may be sent at the same time.</summary>
+    /// <summary>Limits the number of concurrent transfers.</summary>
     public SemaphoreSlim Sending { get; } = new(4);
 
-    /// <summary>The copy that is there, if it is still good for something; a new one otherwise. It is open already.</summary>
+    /// <summary>Opens the cached snapshot if it is still usable, or creates and opens a new one.</summary>
     public async Task<(PullCopy Copy, FileStream Content)> TakeAsync(Func<LogIndex, bool> goesOn, CancellationToken cancel)
     {
         await _making.WaitAsync(cancel).ConfigureAwait(false);
@@ -59,9 +62,9 @@ internal sealed class PullCopies(StateStore store, string folder) : IDisposable
     }
 }
 
-/// <summary>A copy of the state in a file, for those who need a snapshot.</summary>
+/// <summary>A state snapshot in a file, for observers that need one.</summary>
 internal sealed record PullCopy(long Id, string Path, LogPosition Position, ReadOnlyMemory<byte> Configuration, long Size)
 {
-    /// <summary>Stays readable when the file has been deleted meanwhile.</summary>
+    /// <summary>Opens the file. The stream stays readable if the file is deleted later.</summary>
     public FileStream Open() => new(Path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete, 1, FileOptions.Asynchronous);
 }

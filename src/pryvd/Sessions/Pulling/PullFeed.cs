@@ -6,8 +6,8 @@ using Pryv.Internal.V1;
 namespace Pryvd.Sessions.Pulling;
 
 /// <summary>
-/// What one observer is sent: a snapshot if it needs one, then entries as they are applied here, and how this node stands.
-/// Nothing is queued for it: the stream's flow control says when the next batch is read.
+/// Streams to one observer: a snapshot if needed, then entries as they are applied, along with this node's status. Nothing is
+/// queued; the stream's flow control decides when the next batch is read.
 /// </summary>
 internal sealed class PullFeed(ClusterSession session, PullRequest request, IServerStreamWriter<PullFrame> stream, Action check, CancellationToken cancel)
 {
@@ -22,7 +22,7 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
         {
             if (session.Ended.IsCompleted)
             {
-                throw new RpcException(new Status(StatusCode.Unavailable, $"Node {session.NodeName} has stopped; ask another one."));
+                throw new RpcException(new Status(StatusCode.Unavailable, $"Node {session.NodeName} has stopped; try another node."));
             }
 
             var entries = Next();
@@ -41,7 +41,10 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
         }
     }
 
-    /// <summary>Null when a snapshot is needed. Who has nothing gets one in any case: it holds what the log began with.</summary>
+    /// <summary>
+    /// Returns the next entries, or null if a snapshot is needed. An observer without state always gets a snapshot, because it
+    /// contains the data that precedes the log.
+    /// </summary>
     private IReadOnlyList<Entry>? Next()
     {
         if (_sent >= session.Store.Applied)
@@ -69,7 +72,7 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
     {
         if (!await session.Copies.Sending.WaitAsync(TimeSpan.Zero, cancel).ConfigureAwait(false))
         {
-            throw new RpcException(new Status(StatusCode.ResourceExhausted, $"Node {session.NodeName} sends enough snapshots already; ask another one, or again."));
+            throw new RpcException(new Status(StatusCode.ResourceExhausted, $"Node {session.NodeName} is already sending the maximum number of snapshots; try another node, or retry later."));
         }
 
         try
@@ -111,7 +114,7 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
         Data = ByteString.CopyFrom(data),
     };
 
-    /// <summary>Until something is applied, the leader is another one, or it is time for a sign of life.</summary>
+    /// <summary>Waits until an entry is applied, the leader changes, or a heartbeat is due.</summary>
     private async Task WaitAsync()
     {
         _more ??= session.Store.WaitAppliedAsync(_sent.Next(), cancel);
@@ -130,10 +133,10 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
         }
     }
 
-    /// <summary>Every frame says how this node stands; one that is not taken in time ends the stream.</summary>
+    /// <summary>Sends a frame with this node's status. A write timeout ends the stream.</summary>
     private async Task SendAsync(PullFrame frame)
     {
-        // A revocation ends the stream, too.
+        // Ends the stream if the observer's certificate has been revoked.
         check();
         _moved = session.LeaderMoved;
         frame.Standing = Standings.Of(session);
@@ -143,7 +146,7 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
         }
         catch (TimeoutException)
         {
-            throw new RpcException(new Status(StatusCode.ResourceExhausted, $"Nothing was taken for {PullLimits.Patience.TotalSeconds} s, so the stream was ended; go on from what is applied."));
+            throw new RpcException(new Status(StatusCode.ResourceExhausted, $"The stream was closed because the observer read nothing for {PullLimits.Patience.TotalSeconds} s; resume from the applied index."));
         }
     }
 }

@@ -1,31 +1,33 @@
 namespace Pryvd.Sessions.Pulling;
 
-/// <summary>The bounds of a pull.</summary>
+/// <summary>Size limits and timeouts of pull streams.</summary>
 internal static class PullLimits
 {
-    /// <summary>Entries of one frame, in bytes; one entry may be larger.</summary>
+    /// <summary>Maximum total size of the entries in one frame. A single entry may exceed it.</summary>
     public const int BatchBytes = 256 << 10;
 
     public const int ChunkBytes = 256 << 10;
 
-    /// <summary>Frames on the way that a slow child has not taken; after this its stream ends.</summary>
+    /// <summary>How long a slow observer may leave frames unread before its stream is closed.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    /// <summary>How often an upstream says that it is there.</summary>
+    /// <summary>How often an idle upstream sends a heartbeat.</summary>
     public static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(1);
 
-    /// <summary>An upstream that says nothing for this long is dead.</summary>
+    /// <summary>An upstream that sends nothing for this long is considered dead.</summary>
     public static readonly TimeSpan Silence = TimeSpan.FromSeconds(3);
 
-    /// <summary>An upstream whose own news are older than this is cut off or slow: another may be better.</summary>
+    /// <summary>
+    /// An upstream that has not heard from a leader for this long is partitioned or slow, so another one is tried.
+    /// </summary>
     public static readonly TimeSpan Stale = TimeSpan.FromSeconds(5);
 
-    /// <summary>Deeper than any planned tree: who finds itself there waits for a better upstream.</summary>
+    /// <summary>Exceeds the depth of any planned tree. An observer at this depth waits for a better upstream.</summary>
     public const int MaxDepth = 12;
 
-    /// <summary>How many other upstreams a refusal names.</summary>
+    /// <summary>Maximum number of alternative upstreams listed in a rejection.</summary>
     public const int Alternatives = 8;
 
-    /// <summary>The trailer that names them, as ID@ADDRESS,…</summary>
+    /// <summary>The trailer that lists the alternative upstreams, as ID@ADDRESS,…</summary>
     public const string AlternativesTrailer = "pryvd-upstreams";
 }

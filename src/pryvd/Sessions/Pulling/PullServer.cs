@@ -5,7 +5,9 @@ using Pryvd.Store;
 
 namespace Pryvd.Sessions.Pulling;
 
-/// <summary>Takes in observers that want to pull from this node: as many as it may serve; the others hear whom to ask.</summary>
+/// <summary>
+/// Serves observers that pull from this node, up to its capacity. Rejected observers get a list of other upstreams.
+/// </summary>
 internal static class PullServer
 {
     public static async Task ServeAsync(
@@ -24,7 +26,7 @@ internal static class PullServer
 
         var members = session.Configuration.Members.Count;
         using var slot = session.Pulls.TryTake(child, TreeShape.Capacity(session.Leads, members))
-            ?? throw Refuse(session, child, StatusCode.ResourceExhausted, session.Leads ? "it leads and serves only few" : "all its places are taken");
+            ?? throw Refuse(session, child, StatusCode.ResourceExhausted, session.Leads ? "it is the leader and serves only a few observers" : "all of its observer slots are in use");
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel, slot.Ended);
         try
         {
@@ -32,7 +34,7 @@ internal static class PullServer
         }
         catch (OperationCanceledException) when (slot.Ended.IsCancellationRequested && !cancel.IsCancellationRequested)
         {
-            throw Refuse(session, child, StatusCode.Unavailable, "the place is needed for something else");
+            throw Refuse(session, child, StatusCode.Unavailable, "the observer's slot was reclaimed");
         }
         catch (Exception failure) when (failure is StoreException or Pryv.Consensus.Log.DiskException or Pryv.Consensus.Log.LogDamageException or ObjectDisposedException)
         {
@@ -48,7 +50,7 @@ internal static class PullServer
             .Take(PullLimits.Alternatives)
             .Select(n => $"{n.Node}@{n.Address}");
         return new RpcException(
-            new Status(code, $"Node {session.NodeName} cannot be an upstream now: {why}; ask another one."),
+            new Status(code, $"Node {session.NodeName} cannot be an upstream now: {why}; try another node."),
             new Metadata { { PullLimits.AlternativesTrailer, string.Join(',', others) } });
     }
 }

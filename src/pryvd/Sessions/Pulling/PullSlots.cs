@@ -1,17 +1,20 @@
 namespace Pryvd.Sessions.Pulling;
 
-/// <summary>Who pulls from this node now. A child that comes again takes the place of its former stream, which may be dead and not know it.</summary>
+/// <summary>
+/// Tracks the observers that are pulling from this node. An observer that reconnects replaces its previous stream, which may be
+/// broken without having noticed.
+/// </summary>
 internal sealed class PullSlots
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Slot> _taken = new(StringComparer.Ordinal);
 
-    // Those that were taken over end in their own time; they use what the session closes.
+    // Also counts replaced slots: their streams end asynchronously and still use resources that the session disposes.
     private int _open;
     private readonly TaskCompletionSource _empty = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _closed;
 
-    /// <summary>The ids of the nodes that are served.</summary>
+    /// <summary>The ids of the nodes being served.</summary>
     public IReadOnlyList<string> Children
     {
         get
@@ -23,7 +26,7 @@ internal sealed class PullSlots
         }
     }
 
-    /// <summary>A place, or null when all are taken or the session ends.</summary>
+    /// <summary>Returns a slot, or null if all slots are in use or the session is closing.</summary>
     public Slot? TryTake(string child, int capacity)
     {
         lock (_gate)
@@ -43,7 +46,7 @@ internal sealed class PullSlots
         }
     }
 
-    /// <summary>Ends what is above a capacity that has become smaller.</summary>
+    /// <summary>Ends the streams that exceed a reduced capacity.</summary>
     public void Shrink(int capacity)
     {
         lock (_gate)
@@ -55,7 +58,7 @@ internal sealed class PullSlots
         }
     }
 
-    /// <summary>Ends all of them and waits until they have.</summary>
+    /// <summary>Ends all streams and waits for them to finish.</summary>
     public async Task CloseAsync()
     {
         lock (_gate)
@@ -91,14 +94,14 @@ internal sealed class PullSlots
         }
     }
 
-    /// <summary>One child's place.</summary>
+    /// <summary>The slot that one observer occupies.</summary>
     internal sealed class Slot(PullSlots slots, string child) : IDisposable
     {
         private readonly CancellationTokenSource _ended = new();
 
         public string Child => child;
 
-        /// <summary>Cancelled when the place is needed for something else.</summary>
+        /// <summary>Cancelled when the slot is reclaimed.</summary>
         public CancellationToken Ended => _ended.Token;
 
         public void End() => _ended.Cancel();

@@ -7,18 +7,18 @@ using Pryvd.Peers;
 
 namespace Pryvd.Sessions.Pulling;
 
-/// <summary>One stream from one upstream, until it fails, is too slow, or a better one may be had.</summary>
+/// <summary>Reads the stream from one upstream until it fails, is too slow, or a better upstream may be available.</summary>
 internal sealed class PullStream(ObserverSession session, TreeNode upstream, bool planned, SnapshotIntake intake, Func<bool> hasBetter)
 {
     private static readonly TimeSpan LookAround = TimeSpan.FromSeconds(20);
 
     private readonly long _started = Stopwatch.GetTimestamp();
 
-    // Not all look around at once.
+    // Jitter keeps the observers from all switching at once.
     private TimeSpan _lookAt = LookAround * (1 + Random.Shared.NextDouble());
 
-    /// <summary>Returns when a better upstream may be had.</summary>
-    /// <exception cref="RpcException">The upstream failed, or is not good enough.</exception>
+    /// <summary>Reads the stream, and returns when a better upstream may be available.</summary>
+    /// <exception cref="RpcException">The upstream failed or is unsuitable.</exception>
     public async Task RunAsync(Action served, CancellationToken stop)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -46,10 +46,10 @@ internal sealed class PullStream(ObserverSession session, TreeNode upstream, boo
         }
         catch (Exception failure) when (failure is OperationCanceledException or RpcException { StatusCode: StatusCode.Cancelled } && patience.IsCancellationRequested && !stop.IsCancellationRequested)
         {
-            throw Failed($"it said nothing for {PullLimits.Silence.TotalSeconds} s");
+            throw Failed($"it sent nothing for {PullLimits.Silence.TotalSeconds} s");
         }
 
-        throw Failed("it ended the stream");
+        throw Failed("it closed the stream");
     }
 
     private PullRequest Request() => new()
@@ -62,13 +62,13 @@ internal sealed class PullStream(ObserverSession session, TreeNode upstream, boo
         SnapshotOffset = intake.Next,
     };
 
-    /// <summary>False when another upstream should be looked for.</summary>
+    /// <summary>Returns false if the observer should look for another upstream.</summary>
     private bool Take(PullFrame frame)
     {
         if (frame.NewerEpoch > session.Epoch.Value)
         {
             session.MeetEpoch(new Epoch(frame.NewerEpoch));
-            throw Failed($"it is of epoch {frame.NewerEpoch}, what is here is of {session.Epoch}");
+            throw Failed($"it is in epoch {frame.NewerEpoch}, and this node is in epoch {session.Epoch}");
         }
 
         session.Hear(new UpstreamStanding(upstream, planned, frame.Standing ?? new Standing(), Stopwatch.GetTimestamp()));
@@ -86,18 +86,18 @@ internal sealed class PullStream(ObserverSession session, TreeNode upstream, boo
         return !ShouldLookAround();
     }
 
-    /// <summary>Where it is silent itself, or its way to a member is long, another one may do better.</summary>
+    /// <summary>Rejects an upstream that has lost contact with the leader or is too many hops from a member.</summary>
     private void RequireGood(PullFrame frame)
     {
         if (frame.Standing.Depth >= PullLimits.MaxDepth)
         {
-            throw Failed($"it is {frame.Standing.Depth} steps away from a member");
+            throw Failed($"it is {frame.Standing.Depth} hops away from a member");
         }
 
         var isNews = frame.Entries is not null || frame.Snapshot is not null;
         if (!isNews && frame.Standing.AgeMs > PullLimits.Stale.TotalMilliseconds)
         {
-            throw Failed($"it has heard nothing of a leader for {frame.Standing.AgeMs} ms");
+            throw Failed($"it has not heard from a leader for {frame.Standing.AgeMs} ms");
         }
     }
 
@@ -106,14 +106,14 @@ internal sealed class PullStream(ObserverSession session, TreeNode upstream, boo
         var applied = session.Store.Position;
         if (pulled.First != applied.Index.Value + 1 || pulled.Entries.Count == 0)
         {
-            throw Failed($"it sent {pulled.Entries.Count} entries from {pulled.First} on, {applied.Index} is applied here");
+            throw Failed($"it sent {pulled.Entries.Count} entries starting at {pulled.First}, but this node has applied up to {applied.Index}");
         }
 
         if (pulled.Entries[0].Term < applied.Term.Value)
         {
             throw new PullDivergedException(
-                $"{upstream.Address} has entry {pulled.First} of term {pulled.Entries[0].Term}, but {applied.Index}, applied here, is of term {applied.Term}: the two are not of one history. "
-                + $"To have the state anew, {session.Parts.HowToRejoin}");
+                $"{upstream.Address} has entry {pulled.First} with term {pulled.Entries[0].Term}, but this node applied entry {applied.Index} with term {applied.Term}: their histories have diverged. "
+                + $"To fetch the state again, {session.Parts.HowToRejoin}");
         }
 
         var index = new LogIndex(pulled.First);
@@ -131,15 +131,15 @@ internal sealed class PullStream(ObserverSession session, TreeNode upstream, boo
         return hasBetter();
     }
 
-    private RpcException Failed(string why) => new(new Status(StatusCode.Unavailable, $"The upstream {upstream.Address} was left: {why}."));
+    private RpcException Failed(string why) => new(new Status(StatusCode.Unavailable, $"Disconnected from upstream {upstream.Address}: {why}."));
 }
 
-/// <summary>The upstream of now and what it said last.</summary>
-/// <param name="Node">Whom this node pulls from.</param>
-/// <param name="IsPlanned">Whether it is one of the plan's; while it is not, nobody may pull from here.</param>
-/// <param name="Said">How it stood.</param>
-/// <param name="HeardAt">When it said so, by the monotonic clock.</param>
+/// <summary>The current upstream and its last reported status.</summary>
+/// <param name="IsPlanned">Whether the upstream comes from the planned tree. If not, no node may pull from this one.</param>
+/// <param name="HeardAt">When the status was received, by the monotonic clock.</param>
 public sealed record UpstreamStanding(TreeNode Node, bool IsPlanned, Standing Said, long HeardAt);
 
-/// <summary>What an upstream has is not what follows here: the two are not of one history, which Raft proves impossible within an epoch.</summary>
+/// <summary>
+/// The upstream's entries do not continue the local history. Raft guarantees that this cannot happen within an epoch.
+/// </summary>
 internal sealed class PullDivergedException(string message) : Exception(message);

@@ -7,7 +7,7 @@ using Pryvd.Store;
 
 namespace Pryvd.Sessions.Pulling;
 
-/// <summary>Keeps an observer attached to an upstream: the best that will have it, and another one when that fails.</summary>
+/// <summary>Keeps an observer connected to the best upstream that accepts it, and switches when that upstream fails.</summary>
 internal sealed class Puller(ObserverSession session, CancellationToken stop)
 {
     private readonly UpstreamChoice _choice = new();
@@ -52,7 +52,7 @@ internal sealed class Puller(ObserverSession session, CancellationToken stop)
         try
         {
             await new PullStream(session, upstream, planned, _intake, () => HasBetter(upstream)).RunAsync(() => Served(upstream), stop).ConfigureAwait(false);
-            session.Parts.Logger.LogDebug("A better upstream than {Upstream} may be had", upstream.Address);
+            session.Parts.Logger.LogDebug("A better upstream than {Upstream} may be available", upstream.Address);
         }
         catch (Exception failure) when (failure is RpcException or IOException or InvalidOperationException && !stop.IsCancellationRequested)
         {
@@ -80,11 +80,14 @@ internal sealed class Puller(ObserverSession session, CancellationToken stop)
         var reason = failure is RpcException { Status: var status } ? status.Detail : failure.Message;
         if (session.Notices.Put(upstream.Node, PeerNotice.Of(failure, reason), session.Parts.Clock))
         {
-            session.Parts.Logger.LogInformation("The upstream {Upstream} was left: {Reason}", upstream.Address, reason);
+            session.Parts.Logger.LogInformation("Disconnected from upstream {Upstream}: {Reason}", upstream.Address, reason);
         }
     }
 
-    /// <summary>Whom a refusal names: for a node that has no state yet and knows but those it joined through.</summary>
+    /// <summary>
+    /// Returns the upstreams listed in a rejection. A node without state needs them, because it knows only the nodes that it
+    /// joined through.
+    /// </summary>
     private static IReadOnlyList<TreeNode> Alternatives(RpcException refusal)
     {
         var named = refusal.Trailers.FirstOrDefault(t => t.Key == PullLimits.AlternativesTrailer)?.Value ?? "";

@@ -6,22 +6,24 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Sessions.Pulling;
 
-/// <summary>Takes in the pieces of a snapshot; what is there stays for the next try, so that a break costs one piece.</summary>
+/// <summary>
+/// Receives the chunks of a snapshot. Received data is kept for the next attempt, so an interruption loses at most one chunk.
+/// </summary>
 internal sealed class SnapshotIntake(ObserverSession session)
 {
-    /// <summary>The snapshot of which there is a part, 0 for none.</summary>
+    /// <summary>Id of the partly received snapshot, or 0 if there is none.</summary>
     public long Id { get; private set; }
 
-    /// <summary>How much of it there is.</summary>
+    /// <summary>Number of bytes received so far.</summary>
     public long Next { get; private set; }
 
     public void Take(SnapshotPiece piece)
     {
         var meta = MetaOf(piece);
-        (Id, Next) = (piece.Id, session.StateMachine.StoreChunk(meta, piece.Offset, piece.Data.Memory) ?? throw new IOException("the disk of this node has no room for a copy of the state"));
+        (Id, Next) = (piece.Id, session.StateMachine.StoreChunk(meta, piece.Offset, piece.Data.Memory) ?? throw new IOException("this node does not have enough free disk space for a snapshot of the state"));
         if (Next != piece.Offset + piece.Data.Length)
         {
-            throw new RpcException(new Status(StatusCode.DataLoss, $"a piece of a snapshot came for {piece.Offset}, but {Next} bytes of it are here"));
+            throw new RpcException(new Status(StatusCode.DataLoss, $"received a snapshot chunk for offset {piece.Offset}, but this node has {Next} bytes of the snapshot"));
         }
 
         if (Next == piece.Size)
@@ -35,7 +37,7 @@ internal sealed class SnapshotIntake(ObserverSession session)
         (Id, Next) = (0, 0);
         if (!session.StateMachine.Install(meta))
         {
-            throw new RpcException(new Status(StatusCode.DataLoss, $"the snapshot of {meta.Position.Index} is damaged or not newer than what is here"));
+            throw new RpcException(new Status(StatusCode.DataLoss, $"the snapshot at index {meta.Position.Index} is damaged or not newer than the local state"));
         }
     }
 

@@ -3,7 +3,7 @@ using Pryvd.Peers;
 
 namespace Pryvd.Sessions.Pulling;
 
-/// <summary>How a node stands, for those who pull from it.</summary>
+/// <summary>Builds the status that a node sends to the observers that pull from it.</summary>
 internal static class Standings
 {
     public static Standing Of(ClusterSession session)

@@ -3,10 +3,10 @@ using Pryvd.Model;
 
 namespace Pryvd.Sessions.Pulling;
 
-/// <summary>The nodes of the tree, from this node's copy of the state.</summary>
+/// <summary>Lists the nodes of the pull tree, based on the local state.</summary>
 internal static class Upstreams
 {
-    /// <summary>Members as the configuration names them, and observers that are in service.</summary>
+    /// <summary>Returns the members in the Raft configuration and the observers that are in service.</summary>
     public static IReadOnlyList<TreeNode> Known(ClusterSession session)
     {
         var nodes = session.Store.Read().State.Nodes;
@@ -22,7 +22,7 @@ internal static class Upstreams
         return [.. members, .. observers];
     }
 
-    /// <summary>The candidates for this node; those that it joined through while it knows nothing else.</summary>
+    /// <summary>Returns this node's upstream candidates, or the nodes that it joined through if it knows no others yet.</summary>
     public static IReadOnlyList<TreeNode> Candidates(ClusterSession session)
     {
         var candidates = UpstreamPlan.Candidates(session.NodeId, ZoneOf(session), Known(session), session.Leader?.Node);

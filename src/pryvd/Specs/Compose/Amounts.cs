@@ -4,7 +4,10 @@ using Pryvd.Model.Fields;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Times, sizes and processor shares of compose files, written as component files have them. Null when the text is none.</summary>
+/// <summary>
+/// Converts durations, sizes and CPU shares from compose syntax to component file syntax. The methods return null for invalid
+/// text.
+/// </summary>
 internal static partial class Amounts
 {
     public const string ShortestPause = "10ms";
@@ -16,7 +19,7 @@ internal static partial class Amounts
     private static readonly (int Number, string Name)[] Signals =
         [(1, "HUP"), (2, "INT"), (3, "QUIT"), (5, "TRAP"), (6, "ABRT"), (9, "KILL"), (10, "USR1"), (12, "USR2"), (13, "PIPE"), (14, "ALRM"), (15, "TERM"), (18, "CONT"), (20, "TSTP"), (23, "URG"), (24, "XCPU"), (25, "XFSZ"), (26, "VTALRM"), (27, "PROF"), (28, "WINCH"), (29, "IO"), (30, "PWR"), (31, "SYS")];
 
-    /// <summary>1m30s is 90s. A number without a unit is seconds.</summary>
+    /// <summary>Converts a duration: 1m30s becomes 90s. A number without a unit means seconds.</summary>
     public static string? Time(string text)
     {
         var match = TimeForm().Match(text);
@@ -31,17 +34,17 @@ internal static partial class Amounts
         return string.Create(CultureInfo.InvariantCulture, $"{ms / factor}{name}");
     }
 
-    /// <summary>The same within what the cluster takes.</summary>
+    /// <summary>Converts a duration and clamps it to the given range.</summary>
     public static string? Within(string text, long leastMs, long mostMs) => Time(text) is not { } time || !Model.Quantities.TryMilliseconds(time, out var ms) ? null
         : Time(string.Create(CultureInfo.InvariantCulture, $"{Math.Clamp(ms, leastMs, mostMs)}ms"));
 
-    /// <summary>Whether a text is a time of nothing.</summary>
+    /// <summary>Whether the text is a zero duration.</summary>
     public static bool IsZero(string? text) => text is not null && Time(text) is "0s";
 
-    /// <summary>A pause before a restart, which there always is.</summary>
+    /// <summary>Converts a restart delay. Zero becomes the minimum, because restarts are always delayed.</summary>
     public static string? Pause(string text) => Time(text) is "0s" ? ShortestPause : Time(text);
 
-    /// <summary>512m, 1.5GB or a number of bytes. All units are powers of 1024.</summary>
+    /// <summary>Converts a size such as 512m, 1.5GB or a number of bytes. All units are powers of 1024.</summary>
     public static string? Size(string text)
     {
         if (Bytes(text) is not { } bytes)
@@ -53,7 +56,7 @@ internal static partial class Amounts
         return string.Create(CultureInfo.InvariantCulture, $"{(bytes + Factor(exact) - 1) / Factor(exact)}{exact}");
     }
 
-    /// <summary>The same in bytes.</summary>
+    /// <summary>Parses a size as a number of bytes.</summary>
     public static long? Bytes(string text)
     {
         var match = SizeForm().Match(text);
@@ -66,13 +69,13 @@ internal static partial class Amounts
         return (long)Math.Min(Math.Ceiling(Number(match.Groups[1].Value) * (1L << (10 * power))), long.MaxValue >> 1);
     }
 
-    /// <summary>Permissions in octal. Without quotes they are a number, so 440 means 0670, as in compose.</summary>
-    /// <param name="written">How the file has it.</param>
-    /// <param name="text">It with its variables filled in.</param>
+    /// <summary>Returns file permissions in octal. As in compose, an unquoted value is a number, so 440 means 0670.</summary>
+    /// <param name="written">The value as written in the file.</param>
+    /// <param name="text">The value after variable interpolation.</param>
     public static string Mode(YamlText written, string text) =>
         (written.IsPlain && long.TryParse(PlainScalar.Of(text), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? Convert.ToString(number, 8) : text).PadLeft(4, '0');
 
-    /// <summary>The name of a signal: 15, TERM and sigterm are SIGTERM.</summary>
+    /// <summary>Normalizes a signal name: 15, TERM and sigterm all become SIGTERM.</summary>
     public static string Signal(string text)
     {
         var name = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)

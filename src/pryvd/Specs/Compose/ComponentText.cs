@@ -4,7 +4,10 @@ using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Writes a component file as a person would: short lists in one line, scripts as blocks, and comments beside what somebody must decide.</summary>
+/// <summary>
+/// Writes a component file in a hand-written style: short lists on one line, scripts as blocks, and comments where the user must
+/// decide something.
+/// </summary>
 internal sealed class ComponentText
 {
     private const int LongestLine = 120;
@@ -16,9 +19,7 @@ internal sealed class ComponentText
 
     public override string ToString() => _text.ToString();
 
-    /// <param name="key">Of the entry.</param>
-    /// <param name="value">Any text; nothing is written for null.</param>
-    /// <param name="comment">Beside it.</param>
+    /// <summary>Writes a string entry with an optional trailing comment. Nothing is written if the value is null.</summary>
     public void Add(string key, string? value, string comment = "")
     {
         if (value is not null)
@@ -29,7 +30,7 @@ internal sealed class ComponentText
 
     public void Add(string key, int value, string comment = "") => Line($"{PlainText.Of(key)}: {value.ToString(CultureInfo.InvariantCulture)}", comment);
 
-    /// <summary>A number or an amount, which needs no quotes.</summary>
+    /// <summary>Writes a number or a quantity, which needs no quotes.</summary>
     public void Amount(string key, string? value)
     {
         if (value is not null)
@@ -52,7 +53,10 @@ internal sealed class ComponentText
         Group(key, () => words.ToList().ForEach(word => Scalar("- ", word, "")), comment);
     }
 
-    /// <summary>Short entries in one line, such as <c>{ part: web, port: 80 }</c>; below the key where they are many. A flag is one.</summary>
+    /// <summary>
+    /// Writes a map on one line, such as <c>{ part: web, port: 80 }</c>, or as a block if it is too long. The value "true" is
+    /// written as a Boolean.
+    /// </summary>
     public void Add(string key, IEnumerable<(string Key, string Value)> entries)
     {
         var all = entries.Select(entry => (Key: PlainText.Of(entry.Key), Value: entry.Value == Yes ? Yes : PlainText.Of(entry.Value))).ToList();
@@ -66,14 +70,14 @@ internal sealed class ComponentText
         Group(PlainText.Of(key), () => all.ForEach(entry => Line($"{entry.Key}: {entry.Value}", "")));
     }
 
-    /// <summary>Entries below a key.</summary>
+    /// <summary>Writes a key with nested entries.</summary>
     public void Group(string key, Action content, string comment = "")
     {
         Line($"{key}:", comment);
         Indented(content);
     }
 
-    /// <summary>An item of a list that has entries itself.</summary>
+    /// <summary>Writes a list item that is a map.</summary>
     public void Item(Action content)
     {
         _next = "- ";
@@ -97,13 +101,22 @@ internal sealed class ComponentText
             return;
         }
 
-        var ending = value.EndsWith("\n\n", StringComparison.Ordinal) ? "+" : value.EndsWith('\n') ? "" : "-";
+        var ending = "-";
+        if (value.EndsWith("\n\n", StringComparison.Ordinal))
+        {
+            ending = "+";
+        }
+        else if (value.EndsWith('\n'))
+        {
+            ending = "";
+        }
+
         Line($"{start}|{ending}", comment);
-        var lines = (ending.Length == 0 ? value[..^1] : ending == "+" ? value[..^1] : value).Split('\n');
+        var lines = (ending == "-" ? value : value[..^1]).Split('\n');
         Indented(() => lines.ToList().ForEach(line => _text.Append(line.Length == 0 ? "" : _indent + line).Append('\n')));
     }
 
-    /// <summary>Whether it has several lines that a block gives back as they are.</summary>
+    /// <summary>Whether the value has several lines and can be written as a YAML block scalar without changing it.</summary>
     private static bool IsBlock(string value) =>
         value.Contains('\n', StringComparison.Ordinal) && value[0] is not (' ' or '\n') && !value.Any(c => IsBreak(c) && c is not ('\n' or '\t')) && !value.Contains("\n\t", StringComparison.Ordinal);
 

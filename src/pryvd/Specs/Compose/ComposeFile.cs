@@ -4,15 +4,14 @@ using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Turns a compose file into component files, one for each service.</summary>
+/// <summary>Converts a compose file to component files, one per service.</summary>
 public static class ComposeFile
 {
-    /// <summary>Whether a text is a compose file.</summary>
     public static bool IsOne(string text) => YamlTreeReader.Read("", text, hasAliases: true).Documents is [YamlMap document, ..] && document.Find("component") is null && document.Find("services") is YamlMap;
 
-    /// <param name="file">Its name, for notes.</param>
-    /// <param name="yaml">Its text.</param>
-    /// <param name="around">What it refers to.</param>
+    /// <summary>Imports a compose file.</summary>
+    /// <param name="file">The file name, used in notes.</param>
+    /// <param name="around">Provides the variables and files that the compose file references.</param>
     public static ImportedComponents Import(string file, string yaml, ComposeSurroundings around)
     {
         var notes = new Notes(file, Advice.For);
@@ -30,7 +29,10 @@ public static class ComposeFile
         };
     }
 
-    /// <summary>The project, whose services have names and settings, and all that was read for it; null with the reason.</summary>
+    /// <summary>
+    /// Loads the project and checks that each service has a valid name and settings. Returns the document and all text read for
+    /// it, or a null document and the error.
+    /// </summary>
     internal static (YamlMap? Document, string Text, SpecFault? Fault) Open(string file, string yaml, Texts texts, ComposeSurroundings around)
     {
         var project = new ProjectDocument(texts, around);
@@ -42,7 +44,7 @@ public static class ComposeFile
 
         if (document!.Find("services") is not YamlMap { Entries.Count: > 0 } services)
         {
-            return (null, "", new SpecFault(file, 1, 1, "there are no services here; a compose file has 'services', and below it each name with its settings"));
+            return (null, "", new SpecFault(file, 1, 1, "no services found; a compose file needs 'services', with each service's name and settings below it"));
         }
 
         if (ImportedComponents.TooMany(file, services.Entries.Count) is { } fault)
@@ -54,10 +56,15 @@ public static class ComposeFile
         return reason is null ? (document, project.Text, null) : (null, "", new SpecFault(at.File ?? file, at.Line, at.Column, reason));
     }
 
-    private static string? FaultOf(KeyValuePair<YamlText, YamlNode> service) =>
-        !SpecRules.IsComponentName(service.Key.Value) ? $"'{Model.Clip.To(service.Key.Value, 64)}' is no name for a component; use letters, digits and ._-, a letter or digit first, at most {SpecLimits.NameCharacters}"
-        : service.Value is not YamlMap ? $"service '{service.Key.Value}' has no settings; give it at least an image"
-        : null;
+    private static string? FaultOf(KeyValuePair<YamlText, YamlNode> service)
+    {
+        if (!SpecRules.IsComponentName(service.Key.Value))
+        {
+            return $"'{Model.Clip.To(service.Key.Value, 64)}' is not a valid component name; use letters, digits and ._-, a letter or digit first, at most {SpecLimits.NameCharacters}";
+        }
+
+        return service.Value is not YamlMap ? $"service '{service.Key.Value}' has no settings; give it at least an image" : null;
+    }
 
     private static IReadOnlyList<ImportedComponent> Components(string yaml, YamlMap document, Texts texts, Notes notes, ComposeSurroundings around)
     {
@@ -82,14 +89,14 @@ public static class ComposeFile
         document.Take("version");
         if (document.Text("name") is not null)
         {
-            document.Note("name", "names of components are the cluster's; rename those that another application uses too");
+            document.Note("name", "component names are cluster-wide; rename any that another application also uses");
         }
 
         foreach (var (name, volume) in (document.Take("volumes") as YamlMap)?.Entries ?? [])
         {
             if (volume is YamlMap map && map.Find("external") is not null)
             {
-                document.Note(name.At, "volumes", "a volume is a folder on the node of its instance here; bring along what it holds, see docs/import.md");
+                document.Note(name.At, "volumes", "in pryvd a volume is a folder on the node of its instance; copy the existing data there, see docs/import.md");
             }
         }
 

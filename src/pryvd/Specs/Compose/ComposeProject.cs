@@ -3,12 +3,12 @@ using Pryvd.Model.Fields;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Turns a compose project into one component, whose parts are its services.</summary>
+/// <summary>Converts a compose project to one component, with one part per service.</summary>
 public static partial class ComposeProject
 {
-    /// <param name="file">Name of the compose file, for notes.</param>
-    /// <param name="yaml">Its text.</param>
-    /// <param name="around">What it refers to.</param>
+    /// <summary>Imports a compose project.</summary>
+    /// <param name="file">Name of the compose file, used in notes.</param>
+    /// <param name="around">Provides the variables and files that the compose file references.</param>
     public static ImportedProject Import(string file, string yaml, ComposeSurroundings around)
     {
         var notes = new Notes(file, PartAdvice.For);
@@ -21,7 +21,7 @@ public static partial class ComposeProject
 
         if (OwnKeys.Renamed(document) is { } place)
         {
-            return new ImportedProject("", "", [], new Dictionary<string, string>(), [], new SpecFault(place.File ?? file, place.Line, place.Column, "the component is called like the project; write 'name' at the top of the file"));
+            return new ImportedProject("", "", [], new Dictionary<string, string>(), [], new SpecFault(place.File ?? file, place.Line, place.Column, "the component always has the project's name; set 'name' at the top of the file instead"));
         }
 
         var whole = new Section(document, texts, notes);
@@ -33,19 +33,21 @@ public static partial class ComposeProject
         var secrets = texts.SecretsIn(component).Concat(files.Secrets).DistinctBy(secret => secret.Key).ToDictionary(StringComparer.Ordinal);
         if (secrets.Count > 0 && !around.IsApplied)
         {
-            whole.Note(new Place(1, 1), "secrets", $"{string.Join(", ", secrets.Keys)}: not in the component, since they look like secrets; {SealedValues.Command([file, .. around.Others ?? []])} sets them for it in the cluster");
+            whole.Note(new Place(1, 1), "secrets", $"{string.Join(", ", secrets.Keys)}: left out of the component because they look like secrets; {SealedValues.Command([file, .. around.Others ?? []])} sets them in the cluster");
         }
 
         Refusals.Of(name, component, TextsOf(component, files, around)).ToList().ForEach(refusal => whole.Note(whole.PlaceOf("services") is { File: null } at ? at : new Place(1, 1), "services", refusal));
         return new ImportedProject(name, component, project.Folders, secrets, notes.All(), null) { Unset = texts.Unset };
     }
 
-    /// <summary>What the component names beside itself: what comes along with the project, and what its own keys name.</summary>
+    /// <summary>
+    /// Returns the text of the files that the component references, whether they come from the project or from x-pryvd keys.
+    /// </summary>
     private static Dictionary<string, string> TextsOf(string component, ProjectFiles files, ComposeSurroundings around) =>
         SpecFiles.TemplatePaths(component).Select(path => (Path: path, Text: files.Beside.GetValueOrDefault(path) ?? around.Configuration(path)))
             .Where(item => item.Text is not null).ToDictionary(item => item.Path, item => item.Text!, StringComparer.Ordinal);
 
-    /// <summary>As compose finds it: the environment comes before the file, and the file before the name of its folder.</summary>
+    /// <summary>Determines the project name as compose does: from the environment, then the file, then the folder name.</summary>
     private static string NameOf(Section document, Texts texts, ComposeSurroundings around)
     {
         var given = document.Text("name");
@@ -53,7 +55,7 @@ public static partial class ComposeProject
         return names.Select(name => Foreign().Replace((name ?? "").ToLowerInvariant(), "").TrimStart('-', '_')).First(name => name.Length > 0);
     }
 
-    /// <summary>Those that compose would start.</summary>
+    /// <summary>Returns the services that compose would start.</summary>
     private static IReadOnlyList<Service> Services(string yaml, Section document, Texts texts, Notes notes, ComposeSurroundings around)
     {
         var profiles = (texts.ValueOf("COMPOSE_PROFILES") ?? "").Split(',', StringSplitOptions.TrimEntries);
@@ -65,14 +67,16 @@ public static partial class ComposeProject
         return [.. sections.Select(service => ServiceReader.Read(service.Key, service.Section, texts, around, project))];
     }
 
-    /// <summary>An empty profile is active as long as nobody names another one.</summary>
+    /// <summary>
+    /// A service without profiles is always active. Any other service needs one of its profiles to be selected.
+    /// </summary>
     private static bool IsActive(YamlText name, Section service, string[] active)
     {
         var profiles = service.Texts("profiles");
         var isActive = profiles.Count == 0 || active.Contains("*") || profiles.Intersect(active, StringComparer.Ordinal).Any();
         if (!isActive)
         {
-            service.Note(name.At, name.Value, $"is left out, since its profile is not active; COMPOSE_PROFILES={profiles[0]} in front of this command brings it along");
+            service.Note(name.At, name.Value, $"was skipped because its profile is not active; put COMPOSE_PROFILES={profiles[0]} in front of this command to include it");
         }
 
         return isActive;

@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Files of variables as compose reads them: <c>NAME=VALUE</c> in lines, with comments after <c>#</c>. Values in quotes may have several lines; variables
-/// are filled in except in single quotes.
+/// Parses env files as compose does: one <c>NAME=VALUE</c> per line, with comments after <c>#</c>. Quoted values may span lines.
+/// Variables are interpolated, except in single quotes.
 /// </summary>
 internal sealed partial class EnvFile
 {
@@ -14,7 +14,7 @@ internal sealed partial class EnvFile
     private readonly Dictionary<string, string> _known = new(StringComparer.Ordinal);
     private int _at;
 
-    /// <summary>The number of the line that begins here.</summary>
+    /// <summary>The last known offset and its line number.</summary>
     private (int At, int Number) _line = (0, 1);
 
     private EnvFile(string text, Func<string, string?> outside, IEnumerable<KeyValuePair<string, string?>> before)
@@ -24,10 +24,10 @@ internal sealed partial class EnvFile
         _interpolation = new Interpolation(name => outside(name) ?? _known.GetValueOrDefault(name), _ => "", new Growth());
     }
 
-    /// <param name="text">Of the file.</param>
-    /// <param name="outside">Variables that the file may name, beside its own earlier ones.</param>
-    /// <param name="shown">What stands for the value of a variable; null for the value itself.</param>
-    /// <param name="before">Variables of earlier files.</param>
+    /// <summary>Parses an env file.</summary>
+    /// <param name="outside">Looks up external variables. The file may also reference its own earlier variables.</param>
+    /// <param name="shown">Returns the text to use instead of a variable's value; null to use the value itself.</param>
+    /// <param name="before">Variables from earlier files.</param>
     public static IReadOnlyList<Variable> Read(string text, Func<string, string?> outside, Func<Variable, string>? shown = null, IEnumerable<KeyValuePair<string, string?>>? before = null)
     {
         var file = new EnvFile(text, outside, before ?? []);
@@ -41,7 +41,7 @@ internal sealed partial class EnvFile
         return variables;
     }
 
-    /// <summary>Reads a file with 'format: raw', where all that follows the sign is the value.</summary>
+    /// <summary>Parses a file with 'format: raw', where everything after the equals sign is the value.</summary>
     public static IReadOnlyList<Variable> ReadRaw(string text) =>
     [
         .. text.ReplaceLineEndings("\n").TrimStart('\ufeff').Split('\n').Select((line, at) => (Text: line.TrimStart(), Number: at + 1)).Where(line => line.Text.Length > 0 && line.Text[0] != '#')
@@ -88,7 +88,7 @@ internal sealed partial class EnvFile
         return _interpolation.Fill((comment < 0 ? value : value[..comment]).Trim());
     }
 
-    /// <summary>Null when the quote is not closed; it then belongs to the value.</summary>
+    /// <summary>Parses a quoted value. Returns null if the quote is not closed, in which case it is part of the value.</summary>
     private string? Quoted(char quote)
     {
         var value = new StringBuilder();
@@ -134,8 +134,9 @@ internal sealed partial class EnvFile
 
     private int EndOfLine() => _text.IndexOf('\n', _at) is >= 0 and var end ? end : _text.Length;
 
-    /// <param name="Value">Null for a name alone, which takes its value from outside.</param>
-    /// <param name="Line">Counts from 1.</param>
-    /// <param name="IsVerbatim">Whether its line is NAME=VALUE as it stands.</param>
+    /// <summary>One variable of an env file.</summary>
+    /// <param name="Value">Null for a bare name, which takes its value from the environment.</param>
+    /// <param name="Line">1-based line number.</param>
+    /// <param name="IsVerbatim">Whether the line is exactly NAME=VALUE, without quoting or interpolation.</param>
     public sealed record Variable(string Name, string? Value, int Line, bool IsVerbatim = false);
 }

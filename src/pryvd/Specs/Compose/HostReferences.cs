@@ -3,22 +3,24 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Finds the hosts that a setting names: in addresses such as <c>http://tika:9998</c>, as <c>db:5432</c>, or alone where the name of the setting speaks of a host.</summary>
+/// <summary>
+/// Finds host names in a setting: in URLs such as <c>http://tika:9998</c>, in <c>db:5432</c>, or as a bare name if the setting's
+/// name suggests a host.
+/// </summary>
 internal static partial class HostReferences
 {
     private const int MostOfRange = 100;
 
-    /// <summary>The value with its hosts replaced, except those for which there is nothing.</summary>
-    /// <param name="setting">Name of the variable or option; empty for a plain argument.</param>
-    /// <param name="value">Its value.</param>
-    /// <param name="with">What stands for a host with this port, if one is given; null leaves the host.</param>
+    /// <summary>Replaces the host names in a value.</summary>
+    /// <param name="setting">Name of the variable or option; empty for a positional argument.</param>
+    /// <param name="with">Returns the replacement for a host and its optional port, or null to keep the host.</param>
     public static string Replace(string setting, string value, Func<string, int?, string?> with)
     {
         var form = SettingOfHost().IsMatch(setting) && !value.Contains("://", StringComparison.Ordinal) ? List() : Address();
         return form.Replace(value, match => (with(match.Groups["host"].Value, Port(match.Groups["port"].Value)) ?? match.Groups["host"].Value) + value[(match.Groups["host"].Index + match.Groups["host"].Length)..(match.Index + match.Length)]);
     }
 
-    /// <summary>Each host, with its port where that is given.</summary>
+    /// <summary>Returns each host in a value, with its port if one is given.</summary>
     public static IReadOnlyList<(string Host, int? Port)> In(string setting, string value)
     {
         var found = new List<(string, int?)>();
@@ -30,7 +32,7 @@ internal static partial class HostReferences
         return found;
     }
 
-    /// <summary>Hosts of which a program makes several by itself: minio{1...4} is minio1 to minio4.</summary>
+    /// <summary>Expands host ranges that a program would expand itself: minio{1...4} means minio1 to minio4.</summary>
     public static IEnumerable<string> OfRanges(string value) => Range().Matches(value).SelectMany(match =>
     {
         var (first, last) = (Number("first"), Number("last"));
@@ -41,7 +43,8 @@ internal static partial class HostReferences
 
     private static int? Port(string text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port is > 0 and <= 65_535 ? port : null;
 
-    // In an address a user and a password may stand before the host. Of other texts only NAME:PORT and settings within the text are certain, such as host=NAME or "rpc.address: NAME".
+    // In a URL, a user and password may precede the host. In other text, only NAME:PORT and embedded settings such as host=NAME
+    // or "rpc.address: NAME" are reliable.
     [GeneratedRegex(
         @"(?<=://(?:[^/\s]*@)?(?:[^/?#\s""'@,]+,)*)(?![^/\s]*@)(?<host>[\w.-]+)(?::(?<port>\d{1,5}))?|(?<=(?:host|server|address|endpoint)[""']?[ \t]*[:=][ \t]*[""']?)(?<host>(?>[A-Za-z][\w.-]*))(?!://)(?::(?<port>\d{1,5}))?|(?<![\w./:-])(?<host>[A-Za-z][\w.-]*):(?<port>\d{2,5})(?![\w:.@])",
         RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]

@@ -1,27 +1,28 @@
 namespace Pryvd.Specs.Compose;
 
-/// <summary>What became of a compose project: one component, whose parts are the services.</summary>
-/// <param name="Name">Of the project in compose, and of the component.</param>
-/// <param name="Yaml">Its component file; empty when there is a fault.</param>
-/// <param name="Folders">What of the machine becomes which folder of the instance's home.</param>
-/// <param name="Secrets">Variables of the cluster that the component names, with the values that they have in compose.</param>
-/// <param name="Notes">What differs from compose, and what to do about it.</param>
-/// <param name="Fault">Why the file cannot be read; null when it can.</param>
+/// <summary>The result of importing a compose project: one component, with one part per service.</summary>
+/// <param name="Name">Name of the compose project and of the component.</param>
+/// <param name="Yaml">The component file; empty if there is an error.</param>
+/// <param name="Folders">Maps the volumes and host paths to folders in the instance's home.</param>
+/// <param name="Secrets">The cluster variables that the component references, with their values from compose.</param>
+/// <param name="Notes">The differences from compose, with advice.</param>
+/// <param name="Fault">The reason why the file cannot be read, or null.</param>
 public sealed record ImportedProject(
     string Name, string Yaml, IReadOnlyList<ImportedFolder> Folders, IReadOnlyDictionary<string, string> Secrets, IReadOnlyList<ImportNote> Notes, SpecFault? Fault)
 {
-    /// <summary>Variables that the project names and that have neither a value nor a default.</summary>
+    /// <summary>Variables that the project references but that have neither a value nor a default.</summary>
     public IReadOnlyCollection<string> Unset { get; init; } = [];
 }
 
-/// <summary>A folder that a part keeps. Parts that share one have the same <paramref name="Home"/>.</summary>
-/// <param name="Part">Name of the part, which is that of the service.</param>
-/// <param name="Target">Its path in the container.</param>
-/// <param name="Source">The volume under the name that the engine has for it, or a path of the machine as the compose file has it; empty for a volume without a name.</param>
-/// <param name="IsPath">Whether the source is a path.</param>
-/// <param name="Home">Where it is in the home of the instance.</param>
+/// <summary>A data folder of a part. Parts that share a folder have the same <paramref name="Home"/>.</summary>
+/// <param name="Part">Name of the part, which equals the service name.</param>
+/// <param name="Target">The path in the container.</param>
+/// <param name="Source">The engine's name of the volume, or a host path as written in the compose file; empty for an anonymous
+/// volume.</param>
+/// <param name="IsPath">Whether the source is a host path.</param>
+/// <param name="Home">The path within the instance's home.</param>
 public sealed record ImportedFolder(string Part, string Target, string Source, bool IsPath, string Home)
 {
-    /// <summary>Whether it is a single file.</summary>
+    /// <summary>Whether the source is a single file.</summary>
     public bool IsFile { get; init; }
 }

@@ -3,13 +3,13 @@ using System.Text;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Fills the variables of a text as compose does: <c>$NAME</c>, <c>${NAME}</c>, <c>${NAME:-default}</c>, <c>${NAME:+text}</c> and <c>${NAME:?message}</c>.
-/// Without the colon an empty value counts as a value. <c>$$</c> is a dollar.
+/// Interpolates variables as compose does: <c>$NAME</c>, <c>${NAME}</c>, <c>${NAME:-default}</c>, <c>${NAME:+text}</c> and
+/// <c>${NAME:?message}</c>. Without the colon, an empty value counts as set. <c>$$</c> is a literal dollar sign.
 /// </summary>
-/// <param name="valueOf">Null when the variable is not set.</param>
-/// <param name="withoutValue">What stands for a variable that has neither a value nor a default.</param>
-/// <param name="growth">Of all texts that belong together.</param>
-/// <param name="withoutNeeded">The same for one that must have a value; null for no difference.</param>
+/// <param name="valueOf">Returns a variable's value, or null if it is not set.</param>
+/// <param name="withoutValue">Returns the text to use for a variable that has neither a value nor a default.</param>
+/// <param name="growth">The expansion limit, shared by all related texts.</param>
+/// <param name="withoutNeeded">Returns the text to use for an unset required variable; null to treat it like any other.</param>
 internal sealed class Interpolation(Func<string, string?> valueOf, Func<string, string> withoutValue, Growth growth, Func<string, string>? withoutNeeded = null)
 {
     private const int DeepestDefault = 32;
@@ -31,8 +31,11 @@ internal sealed class Interpolation(Func<string, string?> valueOf, Func<string, 
         return filled.Append(text, at, text.Length - at).ToString();
     }
 
-    /// <summary>The value of what follows a dollar, and its length. A dollar before anything else stands for itself.</summary>
-    /// <param name="end">Of the brace with which it begins; below 1 when it has none that is closed.</param>
+    /// <summary>
+    /// Evaluates the expression after a dollar sign and returns its length and value. A dollar sign that starts no expression is
+    /// literal.
+    /// </summary>
+    /// <param name="end">Position of the matching closing brace; less than 1 if there is none.</param>
     private (int Length, string Value) Expression(ReadOnlySpan<char> rest, int end, int depth) => rest switch
     {
         ['$', ..] => (1, "$"),
@@ -75,7 +78,7 @@ internal sealed class Interpolation(Func<string, string?> valueOf, Func<string, 
         return length;
     }
 
-    /// <summary>The position of each brace that closes another one, by that.</summary>
+    /// <summary>Maps the position of each opening brace to the position of its closing brace.</summary>
     private static Dictionary<int, int> Ends(string text)
     {
         var (ends, open) = (new Dictionary<int, int>(), new Stack<int>());
@@ -95,7 +98,10 @@ internal sealed class Interpolation(Func<string, string?> valueOf, Func<string, 
     }
 }
 
-/// <summary>How much longer texts may become by their variables. A few lines can make gigabytes of each other; what comes after the bound stays as it is written.</summary>
+/// <summary>
+/// Limits how much text interpolation may produce, because a few nested variables can expand to gigabytes. Past the limit,
+/// expressions are left unexpanded.
+/// </summary>
 internal sealed class Growth
 {
     private int _left = 1 << 19;

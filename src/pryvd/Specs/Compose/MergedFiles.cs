@@ -3,29 +3,31 @@ using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Puts what two compose files say of the same thing together, as the specification of compose has it: groups and lists get more entries, anything else is replaced.</summary>
+/// <summary>
+/// Merges compose files according to the compose specification: maps and lists are extended, and all other values are replaced.
+/// </summary>
 internal static class MergedFiles
 {
     private const string Services = "services";
 
-    /// <summary>Groups whose entries have names that people choose.</summary>
+    /// <summary>Maps whose keys are chosen by the user.</summary>
     private static readonly string[] Named = [Services, "networks", "volumes", "configs", "secrets", "services.*.ulimits"];
 
-    /// <summary>One value, though it looks like several.</summary>
+    /// <summary>Lists and maps that are replaced as one value instead of being merged.</summary>
     private static readonly HashSet<string> Whole = new(["services.*.command", "services.*.entrypoint", "services.*.healthcheck.test", "services.*.ulimits.*"], StringComparer.Ordinal);
 
-    /// <summary>Lists that may also be written as groups.</summary>
+    /// <summary>Lists that may also be written as maps.</summary>
     private static readonly HashSet<string> Pairs = new(
         "annotations dns dns_opt dns_search env_file environment extra_hosts label_file labels sysctls tmpfs deploy.labels build.args build.labels".Split(' ').Select(key => $"services.*.{key}"), StringComparer.Ordinal);
 
-    /// <summary>Groups that may also be written as lists of their names.</summary>
+    /// <summary>Maps that may also be written as lists of their keys.</summary>
     private static readonly HashSet<string> Groups = new("depends_on networks models".Split(' ').Select(key => $"services.*.{key}"), StringComparer.Ordinal);
 
     public static YamlMap Documents(YamlMap lower, YamlMap upper) => Maps(lower, upper, "");
 
     public static YamlMap OfServices(YamlMap lower, YamlMap upper) => Maps(lower, upper, $"{Services}.*");
 
-    /// <summary>Without the marks that only other files needed.</summary>
+    /// <summary>Removes the YAML tags that are only needed for merging, and the values tagged for reset.</summary>
     public static YamlNode Settled(YamlNode node) => node switch
     {
         YamlMap map => map with { Tag = "", Entries = [.. map.Entries.Where(entry => entry.Value.Tag != YamlTags.Reset).Select(entry => KeyValuePair.Create(entry.Key, Settled(entry.Value)))] },
@@ -46,11 +48,19 @@ internal static class MergedFiles
         };
     }
 
-    private static string Below(string path, string key) => path.Length == 0 ? key : Named.Contains(path, StringComparer.Ordinal) ? $"{path}.*" : $"{path}.{key}";
+    private static string Below(string path, string key)
+    {
+        if (path.Length == 0)
+        {
+            return key;
+        }
+
+        return Named.Contains(path, StringComparer.Ordinal) ? $"{path}.*" : $"{path}.{key}";
+    }
 
     private static YamlNode Merged(YamlNode lower, YamlNode upper, string path) => (lower, upper) switch
     {
-        // The mark stays, since a file below this one may have a value, too.
+        // Keep the tag, because a file with lower precedence may have a value too.
         _ when upper.Tag.Length > 0 || lower.Tag == YamlTags.Reset || Whole.Contains(path) => upper,
         _ when Pairs.Contains(path) => new YamlList(upper.At, [.. Items(lower), .. Items(upper)]) { Tag = lower.Tag },
         (_, YamlText { IsNothing: true }) => lower,

@@ -3,12 +3,11 @@ using Pryvd.Model.Fields;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>The volumes that a compose file describes. Engines may take them from a folder of the machine, or from a file server.</summary>
-/// <param name="volumes">As the file has them.</param>
-/// <param name="texts">Fill their variables.</param>
+/// <summary>The named volumes of a compose file. An engine may back them with a host folder or a file server.</summary>
+/// <param name="volumes">The file's top-level 'volumes' section.</param>
 internal sealed class NamedVolumes(Section volumes, Texts texts)
 {
-    /// <summary>A volume with what is said of its name.</summary>
+    /// <summary>Completes a service's volume with the top-level definition of its name.</summary>
     public ServiceVolume Found(ServiceVolume volume)
     {
         if (volume.IsPath || volume.IsTemporary || volume.Source.Length == 0 || volumes.Sub(volume.Source) is not { IsThere: true } described)
@@ -17,7 +16,16 @@ internal sealed class NamedVolumes(Section volumes, Texts texts)
         }
 
         var (driver, options) = (described.Text("driver") ?? "local", described.Sub("driver_opts"));
-        var folder = driver == "local-persist" ? options.Path("mountpoint") : options.Text("o")?.Split(',').Any(option => option is "bind" or "rbind") == true ? options.Path("device") : null;
+        string? folder = null;
+        if (driver == "local-persist")
+        {
+            folder = options.Path("mountpoint");
+        }
+        else if (options.Text("o")?.Split(',').Any(option => option is "bind" or "rbind") == true)
+        {
+            folder = options.Path("device");
+        }
+
         if (folder is not null)
         {
             return volume with { Source = volume.Subpath.Length > 0 ? $"{folder}/{volume.Subpath}" : folder, IsPath = true, IsExternal = true };
@@ -31,7 +39,7 @@ internal sealed class NamedVolumes(Section volumes, Texts texts)
 
         if (driver != "local")
         {
-            volumes.Note(volumes.PlaceOf(volume.Source), volume.Source, $"the driver {Model.Clip.To(driver, 64)} gives this volume in compose; here it is a folder of the home, which begins without what that has");
+            volumes.Note(volumes.PlaceOf(volume.Source), volume.Source, $"in compose the driver {Model.Clip.To(driver, 64)} provides this volume; in pryvd it is a folder of the home, which starts without the volume's data");
         }
 
         return volume with { IsExternal = described.IsTrue("external") || described.Look("external") is YamlMap };

@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>What the services of a compose file have to do with each other.</summary>
+/// <summary>The relationships between the services of a compose file.</summary>
 internal sealed class Neighbours
 {
     private const string Completed = "service_completed_successfully";
@@ -26,11 +26,12 @@ internal sealed class Neighbours
             [.. service.Ports.Where(port => port.IsTcp).Concat(used[service].Select(port => ServicePort.Used(port, service.Key.At))).DistinctBy(port => port.Number)]);
     }
 
-    /// <summary>A setting in which variables stand for the addresses of services, since their names do not resolve.</summary>
-    /// <param name="service">Has the setting. Its own address is known.</param>
+    /// <summary>
+    /// Replaces service host names in a setting with address variables, because the names do not resolve in pryvd.
+    /// </summary>
+    /// <param name="service">The service that has the setting. Its own address is always available.</param>
     /// <param name="setting">Name of the variable or option.</param>
-    /// <param name="value">Its value.</param>
-    /// <param name="needed">Told of each other service.</param>
+    /// <param name="needed">Called with the name of each other service that is referenced.</param>
     public string Addressed(Service service, string setting, string value, Action<string> needed) => HostReferences.Replace(setting, value, (host, _) =>
     {
         if (_byHost.GetValueOrDefault(host) is not { } named)
@@ -47,38 +48,40 @@ internal sealed class Neighbours
         return Texts.Variable(ClusterVariables.Prefix + AddressOf(named.Name));
     });
 
-    /// <summary>The same for a word of a command: --db-host=db is a setting with a name.</summary>
+    /// <summary>
+    /// Replaces service host names in a command argument. An argument such as --db-host=db is treated as a named setting.
+    /// </summary>
     public string Addressed(Service service, string word, Action<string> needed)
     {
         var (name, value) = ArgumentOf(word);
         return word[..^value.Length] + Addressed(service, name, value, needed);
     }
 
-    /// <summary>The variable of the cluster for the address of a service.</summary>
+    /// <summary>Returns the name of the cluster variable that holds a service's address.</summary>
     public static string AddressOf(string service) => $"{service}.address";
 
-    /// <summary>The ports of a service: its own, and those under which others reach it.</summary>
+    /// <summary>Returns the ports that a service declares and those that other services use to reach it.</summary>
     public IReadOnlyList<ServicePort> PortsOf(Service service) => _ports[service];
 
-    /// <summary>The first other service that listens on the port; null when there is none.</summary>
+    /// <summary>Returns the first earlier service that listens on the port, or null.</summary>
     public string? AlsoOn(int port, Service service) => _services.TakeWhile(other => other != service).FirstOrDefault(other => PortsOf(other).Any(known => known.Number == port))?.Name;
 
-    /// <summary>Another service that has the same folder; null when there is none.</summary>
+    /// <summary>Returns another service that mounts the same folder, or null.</summary>
     public string? AlsoWith(ServiceVolume volume, Service service) => volume.Source.Length == 0 ? null
         : _services.FirstOrDefault(other => other != service && other.Volumes.Any(known => known.Source == volume.Source && !known.IsConfiguration))?.Name;
 
-    /// <summary>Whether others wait until the service has done its work.</summary>
+    /// <summary>Whether another service waits for this service to complete.</summary>
     public bool IsAwaited(Service service) => _services.Any(other => other.DependsOn.Contains((service.Name, Completed)));
 
-    /// <summary>Whether it seems to answer others for as long as it runs, and not to do some work and end.</summary>
+    /// <summary>Whether the service appears to be a long-running server rather than a one-off task.</summary>
     public bool IsServer(Service service) => !IsAwaited(service)
         && (PortsOf(service).Count > 0 || service.Routes.Hosts.Count > 0 || service.Keys.Look("healthcheck") is not null || _services.Any(other => other != service && Named(other).Contains(service)));
 
-    /// <summary>Whether others ask it for something while it runs.</summary>
+    /// <summary>Whether other services connect to this service while it runs.</summary>
     public bool IsReached(Service service) => _services.Any(other => other != service
         && (other.DependsOn.Any(needed => needed.Service == service.Name && needed.Condition != Completed) || Named(other).Contains(service)));
 
-    /// <summary>The services, each after those that it depends on.</summary>
+    /// <summary>Returns the services, each after its dependencies.</summary>
     public IReadOnlyList<Service> InOrder()
     {
         var ordered = new List<Service>();
@@ -97,8 +100,8 @@ internal sealed class Neighbours
     }
 
     /// <summary>
-    /// The services that a service reaches under a name that no setting has, because its program knows the name by itself or makes it. One that only does some
-    /// work is not reached.
+    /// Returns the services that a service uses without naming them in a setting, because its program has the name built in or
+    /// generates it. One-off tasks are excluded.
     /// </summary>
     public IReadOnlyList<string> UnnamedIn(Service service) =>
     [
@@ -110,7 +113,7 @@ internal sealed class Neighbours
     private IEnumerable<Service> Named(Service service) =>
         Settings(service).SelectMany(setting => HostReferences.In(setting.Name, setting.Value)).Select(found => _byHost.GetValueOrDefault(found.Host)).OfType<Service>();
 
-    /// <summary>DB_PORT beside DB_HOST.</summary>
+    /// <summary>Returns the port from the matching variable, such as DB_PORT for DB_HOST.</summary>
     private static int? PortBeside(Service service, string setting) =>
         setting.IndexOf("HOST", StringComparison.Ordinal) is >= 0 and var at
         && int.TryParse(service.Environment.FirstOrDefault(variable => variable.Name == $"{setting[..at]}PORT")?.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var port)
@@ -119,7 +122,7 @@ internal sealed class Neighbours
     private static IEnumerable<(string Name, string Value)> Settings(Service service) =>
         service.Environment.Select(variable => (variable.Name, variable.Value)).Concat(service.Words.Select(ArgumentOf));
 
-    /// <summary>--db-host=db is a setting with a name; of other arguments only the text is known.</summary>
+    /// <summary>Splits an argument such as --db-host=db into name and value. Other arguments get an empty name.</summary>
     private static (string Name, string Value) ArgumentOf(string word) =>
         word.StartsWith('-') && word.IndexOf('=', StringComparison.Ordinal) is > 0 and var sign ? (word[..sign], word[(sign + 1)..]) : ("", word);
 }

@@ -2,9 +2,11 @@ using Pryvd.Model.Fields;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Collects what a person should know. The same advice for several lines is one note.</summary>
+/// <summary>
+/// Collects the notes that an import shows to the user. Identical advice for several lines is merged into one note.
+/// </summary>
 /// <param name="file">The compose file.</param>
-/// <param name="advice">What to say of a key that has no counterpart; null for nothing.</param>
+/// <param name="advice">Returns the advice for a key that has no equivalent, or null for no note.</param>
 internal sealed class Notes(string file, Func<string, string?> advice)
 {
     private readonly List<ImportNote> _notes = [];
@@ -13,10 +15,8 @@ internal sealed class Notes(string file, Func<string, string?> advice)
 
     public void Add(Place at, string key, string advice) => Add(new ImportNote(at.File ?? file, at.Line, key, advice));
 
-    /// <summary>Says what becomes of a key that nobody took.</summary>
-    /// <param name="at">Where it is.</param>
-    /// <param name="key">It.</param>
-    /// <param name="path">It with the keys above, such as <c>deploy.labels</c>.</param>
+    /// <summary>Adds the advice for a key that the import did not use.</summary>
+    /// <param name="path">The key with its parent keys, such as <c>deploy.labels</c>.</param>
     public void Rest(Place at, string key, string path)
     {
         if (advice(path) is { } said)
@@ -27,7 +27,7 @@ internal sealed class Notes(string file, Func<string, string?> advice)
 
     public void Add(ImportNote note) => _notes.Add(note);
 
-    /// <summary>In the order of the lines.</summary>
+    /// <summary>Returns the notes, sorted by file and line.</summary>
     public IReadOnlyList<ImportNote> All() =>
     [
         .. _notes.Distinct().OrderBy(note => note.File != file).ThenBy(note => note.File, StringComparer.Ordinal).ThenBy(note => note.Line)

@@ -4,20 +4,20 @@ using Pryvd.Specs.Yaml;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// What a compose file says under <c>x-pryvd</c>, which compose ignores: keys of a component file for which it has none. At the top they are the component's, and in a service
-/// those of its part. So one file stays the truth.
+/// Handles the <c>x-pryvd</c> extension, which compose ignores. It holds component file keys that have no compose equivalent: at
+/// the top level for the component, and in a service for its part. This keeps the compose file the single source of truth.
 /// </summary>
 internal static class OwnKeys
 {
     private const string Own = "x-pryvd";
     private const string Parts = "parts";
 
-    /// <summary>Keys of a component, and of a part, whose values are joined with what is there; below that they are replaced.</summary>
+    /// <summary>Number of levels of a component or part that are merged. Deeper values are replaced.</summary>
     private const int Joins = 2;
 
-    /// <param name="component">Text of the component that was made of the project.</param>
-    /// <param name="project">The compose file with all that changes it.</param>
-    /// <returns>The component with those keys; they win over what was made of the project.</returns>
+    /// <summary>Merges the extension keys into a generated component. They take precedence over the generated values.</summary>
+    /// <param name="component">The component file generated from the project.</param>
+    /// <param name="project">The compose file, merged with its overrides.</param>
     public static string Into(string component, YamlMap project)
     {
         var services = project.Find("services") is YamlMap map ? map.Entries.Select(entry => (Name: entry.Key.Value, Own: (entry.Value as YamlMap)?.Find(Own) as YamlMap)).ToList() : [];
@@ -26,7 +26,7 @@ internal static class OwnKeys
             return component;
         }
 
-        // What is too large to be read is refused as it is.
+        // A component that is too large to parse is returned unchanged and rejected later.
         if (YamlTreeReader.Read("", component).Documents is not [YamlMap whole])
         {
             return component;
@@ -38,7 +38,10 @@ internal static class OwnKeys
             .Aggregate(project.Find(Own) is YamlMap own ? Joined(whole, own, Joins) : whole, (all, part) => Joined(all, part, Joins)));
     }
 
-    /// <summary>Where the name of the component would differ from the project's, by which its containers are known; null for nowhere.</summary>
+    /// <summary>
+    /// Returns the position of a key that sets the component name, or null. The name must be the project's, because that
+    /// identifies its containers.
+    /// </summary>
     public static Place? Renamed(YamlMap project) =>
         (project.Find(Own) as YamlMap)?.Entries.Where(entry => entry.Key.Value == "component").Select(entry => (Place?)entry.Key.At).FirstOrDefault();
 

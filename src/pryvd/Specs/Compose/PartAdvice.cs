@@ -1,9 +1,11 @@
 namespace Pryvd.Specs.Compose;
 
-/// <summary>What to do about keys of compose files that a part does not have. Most have no meaning here, or work as they are.</summary>
+/// <summary>
+/// Advice for compose keys that a part does not support. Most of them have no effect in pryvd or need no conversion.
+/// </summary>
 internal static class PartAdvice
 {
-    private const string Address = "the engine gives the container one; programs that need a certain one keep it in compose";
+    private const string Address = "the engine assigns the MAC address; a program that needs a specific one must stay in compose";
 
     private static readonly HashSet<string> Silent = [.. """
         annotations labels attach container_name develop pull_policy expose links networks network_mode profiles scale
@@ -12,5 +14,13 @@ internal static class PartAdvice
         deploy.resources.reservations.devices
         """.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries)];
 
-    public static string? For(string key) => Silent.Contains(key) ? null : key == "mac_address" ? Address : Advice.For(key);
+    public static string? For(string key)
+    {
+        if (Silent.Contains(key))
+        {
+            return null;
+        }
+
+        return key == "mac_address" ? Address : Advice.For(key);
+    }
 }

@@ -7,15 +7,19 @@ using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Writes what the container of a service gets of its engine beside the usual. Compose files and component files have the same names for it.</summary>
-/// <param name="service">It.</param>
-/// <param name="given">What its volumes come to, by the names of settings.</param>
-/// <param name="isLabelled">Whether another service asks the engine for labels.</param>
-/// <param name="isOnNode">Whether it has the network of its node, whose settings no engine changes.</param>
-/// <param name="around">Has the files that settings name.</param>
+/// <summary>
+/// Writes the non-default engine settings of a service's container. Compose files and component files use the same names for
+/// them.
+/// </summary>
+/// <param name="given">The settings derived from the service's volumes, by name.</param>
+/// <param name="isLabelled">Whether a service reads container labels from the engine.</param>
+/// <param name="isOnNode">Whether the container uses the node's network, whose settings the engine cannot change.</param>
+/// <param name="around">Provides the files that settings reference.</param>
 internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, IReadOnlyList<string>> given, bool isLabelled, bool isOnNode, ComposeSurroundings around)
 {
-    /// <summary>What a driver gives a container beside the processor itself. It reads them from a variable.</summary>
+    /// <summary>
+    /// The capabilities that the GPU driver can provide to a container. The driver reads them from an environment variable.
+    /// </summary>
     private static readonly string[] DriverCapabilities = ["compat32", "compute", "display", "graphics", "utility", "video"];
 
     private static readonly Dictionary<string, string> Signs = new(StringComparer.Ordinal) { ["extra_hosts"] = ":", ["sysctls"] = "=", ["ulimits"] = "=" };
@@ -45,7 +49,9 @@ internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, 
         }
     }
 
-    /// <summary>Variables of the container that stand for what the engine would tell the driver of its graphics processors.</summary>
+    /// <summary>
+    /// Returns the environment variables that pass the requested capabilities to the GPU driver, as the engine would.
+    /// </summary>
     public static IEnumerable<(string Name, string Value)> Variables(Service service)
     {
         var wished = Reserved(service).OfType<YamlMap>().SelectMany(device => service.Keys.Of(device).Texts("capabilities")).Where(DriverCapabilities.Contains).Distinct().ToList();
@@ -67,7 +73,7 @@ internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, 
         var texts = TextsOf(setting.Name).Where(text => text.Length > 0).ToList();
         if (isOnNode && setting.Name == "sysctls" && texts.RemoveAll(text => text.StartsWith("net.", StringComparison.Ordinal)) > 0)
         {
-            service.Keys.Note(setting.Name, "those of the network are the node's own here; set them there, in /etc/sysctl.d");
+            service.Keys.Note(setting.Name, "network sysctls belong to the node, because the container uses its network; set them on the node, in /etc/sysctl.d");
         }
 
         foreach (var odd in texts.Where(text => !setting.Fits(text)))
@@ -92,7 +98,7 @@ internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, 
         _ => service.Keys.Texts(name),
     };
 
-    /// <summary>A profile of seccomp lies beside the compose file, and engines take its text.</summary>
+    /// <summary>Inlines a seccomp profile: it is a file next to the compose file, but engines expect its content.</summary>
     private string? Confinement(string option)
     {
         var words = option.Split(['=', ':'], 2);
@@ -106,11 +112,11 @@ internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, 
             return $"seccomp={Json(profile)}";
         }
 
-        service.Keys.Note("security_opt", $"the profile {Model.Clip.To(path, 128)} cannot be read, and is left out; put it there, and import again");
+        service.Keys.Note("security_opt", $"the profile {Model.Clip.To(path, 128)} cannot be read and was left out; put it at that path, and import again");
         return null;
     }
 
-    /// <summary>Without the spaces that people like.</summary>
+    /// <summary>Formats a node as JSON without whitespace.</summary>
     private static string Json(YamlNode node) => node switch
     {
         YamlMap map => $"{{{string.Join(',', map.Entries.Select(entry => $"{Quoted(entry.Key.Value)}:{Json(entry.Value)}"))}}}",
@@ -126,7 +132,10 @@ internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, 
         ? map.Entries.Select(entry => entry.Key.Value + sign + (entry.Value is YamlMap limit ? Limit(service.Keys.Of(limit)) : service.Keys.Fill(Section.Scalar(entry.Value))))
         : service.Keys.Texts(name);
 
-    /// <summary>Programs read secrets there, too. Only a label that names a variable of the cluster is filled in.</summary>
+    /// <summary>
+    /// Returns the labels with secrets replaced, because programs read secrets from labels too. Only labels that reference a
+    /// cluster variable are interpolated.
+    /// </summary>
     private IEnumerable<string> Labels()
     {
         var labels = service.Keys.Take("labels") is YamlMap map
@@ -139,7 +148,7 @@ internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, 
 
     private static string Device(Section device) => string.Join(':', new[] { device.Text("source"), device.Text("target"), device.Text("permissions") }.OfType<string>());
 
-    /// <summary>Asked for under <c>gpus</c>, or as a device that is reserved.</summary>
+    /// <summary>Returns the GPUs requested under <c>gpus</c> or as device reservations.</summary>
     private static IEnumerable<YamlNode> Reserved(Service service) =>
         service.Keys.Items("gpus").Concat(service.Keys.Sub("deploy").Sub("resources").Sub("reservations").Items("devices").Where(device => device is YamlMap map && service.Keys.Of(map).Texts("capabilities").Contains("gpu")));
 
@@ -147,12 +156,32 @@ internal sealed class PartSettings(Service service, IReadOnlyDictionary<string, 
     {
         var wished = Reserved(service).Select(item => item is YamlMap map ? Processor(service.Keys.Of(map)) : service.Keys.Fill(item)).ToList();
         var named = wished.Where(text => text.Contains('=', StringComparison.Ordinal)).SelectMany(text => text.Split('=')[1].Split(',')).Distinct().ToList();
-        return wished.Count == 0 ? [] : wished.Contains("all") ? ["all"] : named.Count > 0 ? [$"device={string.Join(',', named)}"] : wished.Take(1);
+        if (wished.Count == 0)
+        {
+            return [];
+        }
+
+        if (wished.Contains("all"))
+        {
+            return ["all"];
+        }
+
+        if (named.Count > 0)
+        {
+            return [$"device={string.Join(',', named)}"];
+        }
+
+        return wished.Take(1);
     }
 
     private static string Processor(Section device)
     {
         var (count, ids) = (device.Text("count"), device.Texts("device_ids"));
-        return ids.Count > 0 ? $"device={string.Join(',', ids)}" : count is null or "-1" ? "all" : count;
+        if (ids.Count > 0)
+        {
+            return $"device={string.Join(',', ids)}";
+        }
+
+        return count is null or "-1" ? "all" : count;
     }
 }

@@ -2,7 +2,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Finds what the volumes of a service become: folders of the home, files that come along, or places of the machine and of file servers.</summary>
+/// <summary>Converts the volumes of a service to folders of the home, embedded files, host mounts or network shares.</summary>
 internal sealed class PartVolumes
 {
     private readonly Service _service;
@@ -13,10 +13,9 @@ internal sealed class PartVolumes
     private readonly List<string> _locked = [];
     private readonly int _named;
 
-    /// <param name="service">Has the volumes.</param>
-    /// <param name="folders">Names the folders of the home.</param>
-    /// <param name="files">Has what comes along with the compose file.</param>
-    /// <param name="around">What the file refers to.</param>
+    /// <summary>Classifies the volumes of a service.</summary>
+    /// <param name="folders">Assigns the names of the folders in the home.</param>
+    /// <param name="files">Provides the files that are embedded in the component.</param>
     public PartVolumes(Service service, ProjectFolders folders, ProjectFiles files, ComposeSurroundings around)
     {
         _service = service;
@@ -26,7 +25,7 @@ internal sealed class PartVolumes
         _files.AddRange(named);
     }
 
-    /// <summary>What it gets of its engine because of its volumes, by the names of container settings.</summary>
+    /// <summary>The container settings derived from the volumes, by name.</summary>
     public IReadOnlyDictionary<string, IReadOnlyList<string>> Settings => new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal)
     {
         [ContainerSettings.Machine] = _machine, [ContainerSettings.Shares] = _shares, [ContainerSettings.ReadOnlyData] = _locked,
@@ -37,7 +36,7 @@ internal sealed class PartVolumes
     /// <summary>Whether a volume is the socket of a container engine.</summary>
     public static bool IsEngine(ServiceVolume volume) => volume.Source.EndsWith("docker.sock", StringComparison.Ordinal) || volume.Source.EndsWith("podman.sock", StringComparison.Ordinal);
 
-    /// <summary>A path of the machine as component files have it.</summary>
+    /// <summary>Formats a host mount in component file syntax.</summary>
     public static string OfMachine(ServiceVolume volume, ComposeSurroundings around)
     {
         var options = string.Join(',', new[] { volume.IsReadOnly ? "ro" : "", volume.Propagation }.Where(option => option.Length > 0));
@@ -62,7 +61,7 @@ internal sealed class PartVolumes
         if (volume.Share.Length > 0)
         {
             _shares.Add(Texts.ForComponent(volume.Share));
-            _service.Keys.Note(volume.At, "volumes", $"the engine mounts {volume.Source} for each container, as in compose; what it holds stays there: it neither moves with the instance nor is in backups");
+            _service.Keys.Note(volume.At, "volumes", $"the engine mounts {volume.Source} for each container, as in compose; its data does not move with the instance and is not backed up");
         }
         else if (folders.IsOfMachine(volume))
         {
@@ -78,7 +77,7 @@ internal sealed class PartVolumes
         }
     }
 
-    /// <summary>What is only read comes along as files. A folder that is too large for that is kept.</summary>
+    /// <summary>Embeds read-only content as files. A folder that is too large for that becomes a data folder.</summary>
     private void Bring(ServiceVolume volume, ProjectFolders folders, ProjectFiles files)
     {
         var known = files.Of(volume, Room);
@@ -88,7 +87,7 @@ internal sealed class PartVolumes
         }
         else if (volume.IsFile)
         {
-            _service.Keys.Note(volume.At, "volumes", $"{volume.Source} does not come along, since it is missing, no text, or too large; build an image that has it (FROM the image, COPY the file)");
+            _service.Keys.Note(volume.At, "volumes", $"{volume.Source} was not imported because it is missing, not text, or too large; build an image that has it (FROM the image, COPY the file)");
         }
         else if (Mount(folders.Add(_service, volume), volume) && known is null)
         {
@@ -110,13 +109,13 @@ internal sealed class PartVolumes
             _files.Add(files.Begun(volume, name, isFilled));
         }
 
-        // Of what another service writes, that one is told.
+        // If another service writes the folder, that service gets the note.
         var isTold = isFilled || (!volume.IsExternal && (!volume.IsPath || volume.IsReadOnly || files.IsEmpty(volume)));
         var known = isTold || volume.IsFile || !ProjectFolders.IsOfProgram(volume) ? null : files.Of(volume, Room);
         _files.AddRange(known ?? []);
         if (isFilled && !folders.IsTakenOver && volume is { IsPath: true, IsFile: false } && ProjectFolders.IsOfProgram(volume) && !files.IsEmpty(volume))
         {
-            _service.Keys.Note(volume.At, "volumes", $"the component has its own {volume.Source} by now, which its program may have changed; copy what is new here into its home yourself");
+            _service.Keys.Note(volume.At, "volumes", $"the component already has its own copy of {volume.Source}, which its program may have changed; copy any new files into its home manually");
         }
 
         if (!isTold && known is null)
@@ -125,12 +124,12 @@ internal sealed class PartVolumes
         }
     }
 
-    /// <summary>False where the folder has a place in the container already.</summary>
+    /// <summary>Returns false if the folder is already mounted in the container.</summary>
     private bool Mount(string folder, ServiceVolume volume)
     {
         if (_data.Exists(known => known.Key == folder))
         {
-            _service.Keys.Note(volume.At, "volumes", $"'{volume.Source}' has two places in the container, and a folder has one here; {volume.Target} is left out");
+            _service.Keys.Note(volume.At, "volumes", $"'{volume.Source}' is mounted twice in the container, but pryvd mounts a folder only once; {volume.Target} was left out");
             return false;
         }
 

@@ -4,38 +4,78 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>What a program gets of a value that stands in a compose file without quotes. Compose reads numbers and flags, and writes them in one form each.</summary>
+/// <summary>
+/// Converts an unquoted value in a compose file to the text that the program receives. Compose parses numbers and Booleans and
+/// formats them canonically.
+/// </summary>
 internal static partial class PlainScalar
 {
     private const int MostDigits = 128;
 
-    // From there on fractions are written as 1e+06 and 1e-05.
+    // From these exponents on, floats are written in scientific notation, such as 1e+06 and 1e-05.
     private const int LargeExponent = 6;
     private const int SmallExponent = -5;
 
-    /// <summary>True is true, 1.10 is 1.1, and 0755 is 493.</summary>
+    /// <summary>Normalizes a value: True becomes true, 1.10 becomes 1.1, and 0755 becomes 493.</summary>
     public static string Of(string text)
     {
         var plain = text.Replace("_", "", StringComparison.Ordinal);
-        return text is "True" or "TRUE" or "False" or "FALSE" ? text.ToLowerInvariant()
-            : text.Length is 0 or > MostDigits || !(char.IsAsciiDigit(text[0]) || text[0] is '+' or '-' or '.') ? text
-            : Whole().Match(plain) is { Success: true } whole && Number(whole) is { } number ? number.ToString(CultureInfo.InvariantCulture)
-            : NoNumber().IsMatch(text) ? char.ToLowerInvariant(text[^1]) == 'n' ? "NaN" : text[0] == '-' ? "-Inf" : "+Inf"
-            : Fraction().IsMatch(plain) && double.Parse(plain, CultureInfo.InvariantCulture) is var fraction && double.IsFinite(fraction) ? Written(fraction)
-            : text;
+        if (text is "True" or "TRUE" or "False" or "FALSE")
+        {
+            return text.ToLowerInvariant();
+        }
+
+        if (text.Length is 0 or > MostDigits || !(char.IsAsciiDigit(text[0]) || text[0] is '+' or '-' or '.'))
+        {
+            return text;
+        }
+
+        if (Whole().Match(plain) is { Success: true } whole && Number(whole) is { } number)
+        {
+            return number.ToString(CultureInfo.InvariantCulture);
+        }
+
+        if (NoNumber().IsMatch(text))
+        {
+            if (char.ToLowerInvariant(text[^1]) == 'n')
+            {
+                return "NaN";
+            }
+
+            return text[0] == '-' ? "-Inf" : "+Inf";
+        }
+
+        if (Fraction().IsMatch(plain) && double.Parse(plain, CultureInfo.InvariantCulture) is var fraction && double.IsFinite(fraction))
+        {
+            return Written(fraction);
+        }
+
+        return text;
     }
 
-    /// <summary>Null where it is too large for a whole number.</summary>
+    /// <summary>Returns null if the value does not fit in a 64-bit integer.</summary>
     private static BigInteger? Number(Match whole)
     {
-        var (isNegative, radix, digits) = (whole.Groups["sign"].Value == "-", whole.Groups["hex"].Success ? 16 : whole.Groups["bits"].Success ? 2 : whole.Groups["octal"].Success ? 8 : 10, "");
-        digits = new[] { "hex", "bits", "octal", "digits" }.Select(name => whole.Groups[name]).First(group => group.Success).Value;
-        var value = digits.Aggregate(BigInteger.Zero, (sum, digit) => (sum * radix) + Convert.ToInt32($"{digit}", 16));
+        var isNegative = whole.Groups["sign"].Value == "-";
+        var group = new[] { "hex", "bits", "octal", "digits" }.First(name => whole.Groups[name].Success);
+        var radix = group switch
+        {
+            "hex" => 16,
+            "bits" => 2,
+            "octal" => 8,
+            _ => 10,
+        };
+        var value = whole.Groups[group].Value.Aggregate(BigInteger.Zero, (sum, digit) => (sum * radix) + Convert.ToInt32($"{digit}", 16));
         var most = whole.Groups["sign"].Length > 0 ? long.MaxValue : ulong.MaxValue;
-        return value <= most ? isNegative ? -value : value : null;
+        if (value > most)
+        {
+            return null;
+        }
+
+        return isNegative ? -value : value;
     }
 
-    /// <summary>With as few digits as tell it from its neighbours.</summary>
+    /// <summary>Formats a number with the fewest digits that round-trip.</summary>
     private static string Written(double number)
     {
         var shortest = number.ToString("E16", CultureInfo.InvariantCulture);

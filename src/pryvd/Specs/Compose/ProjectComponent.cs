@@ -2,17 +2,16 @@ using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Writes the component of a project.</summary>
-/// <param name="name">Of the project.</param>
+/// <summary>Writes the component file of a compose project.</summary>
+/// <param name="name">The project name.</param>
 /// <param name="document">The compose file.</param>
-/// <param name="services">Those that become parts.</param>
-/// <param name="files">Come along with it.</param>
-/// <param name="around">What the file refers to.</param>
+/// <param name="services">The services that become parts.</param>
+/// <param name="files">The files to embed in the component.</param>
 internal sealed class ProjectComponent(string name, Section document, IReadOnlyList<Service> services, ProjectFiles files, ComposeSurroundings around)
 {
     private readonly ProjectFolders _folders = new(name, document.Sub("volumes"), services, around);
 
-    /// <summary>Known once it is written.</summary>
+    /// <summary>The component's folders. Available after <see cref="Write"/>.</summary>
     public IReadOnlyList<ImportedFolder> Folders => _folders.All;
 
     public string Write()

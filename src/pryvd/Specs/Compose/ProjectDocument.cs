@@ -4,8 +4,8 @@ using Pryvd.Specs.Yaml;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Reads a compose project as one document: the file with those that change it, what they include, and what their services extend. Each value keeps the file that it comes from, since that
-/// tells which variables it may name and where its paths begin.
+/// Loads a compose project as one document: the main file, its overrides, their includes, and the services that they extend. Each
+/// value remembers its source file, which determines the variables it can use and the base of its relative paths.
 /// </summary>
 internal sealed class ProjectDocument(Texts texts, ComposeSurroundings around)
 {
@@ -18,7 +18,7 @@ internal sealed class ProjectDocument(Texts texts, ComposeSurroundings around)
     private static readonly string[] Usual = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
     private static readonly string[] UsualOverrides = ["compose.override.yml", "compose.override.yaml", "docker-compose.override.yml", "docker-compose.override.yaml"];
 
-    /// <summary>What an included file adds to the one that names it.</summary>
+    /// <summary>The sections that an included file contributes to the including file.</summary>
     private static readonly string[] Resources = [Services, "volumes", "networks", "secrets", "configs"];
 
     private readonly Dictionary<string, IReadOnlyList<YamlMap>> _read = new(StringComparer.Ordinal);
@@ -26,12 +26,12 @@ internal sealed class ProjectDocument(Texts texts, ComposeSurroundings around)
     private SpecFault? _fault;
     private int _included;
 
-    /// <summary>All that was read, to look for words in it.</summary>
+    /// <summary>The text of all files that were read, for searching.</summary>
     public string Text => string.Join('\n', _texts);
 
-    /// <summary>Null with the reason.</summary>
-    /// <param name="file">Name of the first file.</param>
-    /// <param name="yaml">Its text.</param>
+    /// <summary>Loads the project. Returns a null document and the error if that fails.</summary>
+    /// <param name="file">Name of the main file.</param>
+    /// <param name="yaml">Text of the main file.</param>
     public (YamlMap? Document, SpecFault? Fault) Read(string file, string yaml)
     {
         var first = Documents(file, yaml, null);
@@ -39,7 +39,7 @@ internal sealed class ProjectDocument(Texts texts, ComposeSurroundings around)
         return _fault is null ? ((YamlMap)MergedFiles.Settled(all), null) : (null, _fault);
     }
 
-    /// <summary>Files that change the first one: those that somebody names, else those that compose takes by itself.</summary>
+    /// <summary>Returns the override files: those that the user specified, or else those that compose uses by default.</summary>
     private IEnumerable<string> OthersOf(string file)
     {
         var name = file[(file.LastIndexOfAny(['/', '\\']) + 1)..];
@@ -58,8 +58,8 @@ internal sealed class ProjectDocument(Texts texts, ComposeSurroundings around)
         return wished.IndexOf(name) is >= 0 and var at ? wished.Skip(at + 1) : UsualOverrides.Where(other => around.IsFile(other) == true).Take(1);
     }
 
-    /// <summary>Files that belong together, each with what it includes and extends.</summary>
-    /// <param name="seen">Files that include them.</param>
+    /// <summary>Merges a set of files, after resolving the includes and extends of each.</summary>
+    /// <param name="seen">The chain of files that include them, to detect cycles.</param>
     private YamlMap Together(IEnumerable<IReadOnlyList<YamlMap>> files, TextSource source, IReadOnlyList<string> seen)
     {
         var all = new YamlMap(new Place(1, 1), []);
@@ -87,7 +87,7 @@ internal sealed class ProjectDocument(Texts texts, ComposeSurroundings around)
 
             if (seen.Contains(paths[0], StringComparer.Ordinal) || ++_included > MostIncluded)
             {
-                Fail(item.At, seen.Contains(paths[0], StringComparer.Ordinal) ? $"{Model.Clip.To(paths[0], 128)} includes itself, perhaps by way of others; take it out here" : $"more than {MostIncluded} files are included; put some together");
+                Fail(item.At, seen.Contains(paths[0], StringComparer.Ordinal) ? $"{Model.Clip.To(paths[0], 128)} includes itself, directly or indirectly; remove it here" : $"more than {MostIncluded} files are included; combine some of them");
                 return document;
             }
 
@@ -100,7 +100,16 @@ internal sealed class ProjectDocument(Texts texts, ComposeSurroundings around)
         return document;
     }
 
-    private IEnumerable<string> TextsOf(YamlNode? node) => (node is YamlList list ? list.Items : node is null ? [] : [node]).Select(texts.Of).Where(text => text.Length > 0);
+    private IEnumerable<string> TextsOf(YamlNode? node)
+    {
+        IReadOnlyList<YamlNode> items = node switch
+        {
+            YamlList list => list.Items,
+            null => [],
+            _ => [node],
+        };
+        return items.Select(texts.Of).Where(text => text.Length > 0);
+    }
 
     private YamlMap WithExtended(YamlMap document, TextSource source) => document.Find(Services) is not YamlMap services ? document : document with
     {
@@ -113,10 +122,12 @@ internal sealed class ProjectDocument(Texts texts, ComposeSurroundings around)
         ],
     };
 
-    /// <summary>What cannot be followed stays in the map, and gets its note.</summary>
-    /// <param name="service">Of <paramref name="beside"/>.</param>
-    /// <param name="source">Where the paths of that file begin.</param>
-    /// <param name="seen">Services on the way here.</param>
+    /// <summary>
+    /// Resolves a service's 'extends'. An 'extends' that cannot be resolved stays in the map and gets a note later.
+    /// </summary>
+    /// <param name="service">One of the services in <paramref name="beside"/>.</param>
+    /// <param name="source">The base for the relative paths of that file.</param>
+    /// <param name="seen">The chain of services resolved so far, to detect cycles.</param>
     private YamlMap Extended(YamlMap service, YamlMap beside, TextSource source, IReadOnlyList<YamlMap> seen)
     {
         var wish = service.Find(Extends);
@@ -152,7 +163,7 @@ internal sealed class ProjectDocument(Texts texts, ComposeSurroundings around)
 
         if (around.File(path) is not { } text)
         {
-            Fail(named, $"{Model.Clip.To(path, 128)} cannot be read, and belongs to this project; put it there, or take it out");
+            Fail(named, $"{Model.Clip.To(path, 128)} is part of this project but cannot be read; put it at that path, or remove the reference");
             return [];
         }
 

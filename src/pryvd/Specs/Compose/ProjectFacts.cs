@@ -3,31 +3,33 @@ using Pryvd.Model.Fields;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>What all services of a compose file have in common: its networks, and its reverse proxy.</summary>
-/// <param name="ClosedNetworks">Names of networks that lead nowhere else.</param>
-/// <param name="Middlewares">What stands between the proxy and a service: its name for Traefik, and its kind.</param>
-/// <param name="IsOpenByDefault">Whether Traefik also serves what does not ask for it.</param>
+/// <summary>Information shared by all services of a compose file: its networks and its reverse proxy.</summary>
+/// <param name="ClosedNetworks">Names of the internal networks, which have no outside access.</param>
+/// <param name="Middlewares">The kind of each Traefik middleware, by name.</param>
+/// <param name="IsOpenByDefault">Whether Traefik also exposes services that do not opt in.</param>
 internal sealed partial record ProjectFacts(IReadOnlySet<string> ClosedNetworks, IReadOnlyDictionary<string, string> Middlewares, bool IsOpenByDefault)
 {
     private const string DefaultNetwork = "default";
 
-    /// <summary>Whether a proxy of the project itself finds the services, by the labels and variables that the container engine has of them.</summary>
+    /// <summary>
+    /// Whether the project has its own proxy, which discovers services through their labels and variables in the container
+    /// engine.
+    /// </summary>
     public bool HasOwnProxy { get; init; }
 
-    /// <summary>What is said of the volumes that services name.</summary>
+    /// <summary>The definitions of the named volumes.</summary>
     public required NamedVolumes Volumes { get; init; }
 
-    /// <summary>The services by their names.</summary>
+    /// <summary>The services, by name.</summary>
     public required IReadOnlyDictionary<string, Section> Services { get; init; }
 
-    /// <param name="service">A service with an image and volumes.</param>
+    /// <summary>Whether the service is a reverse proxy that mounts the Docker socket.</summary>
     public static bool IsProxy(Section service) => service.Look("volumes") is YamlList volumes && volumes.Items.Any(item => (item as YamlText ?? (item as YamlMap)?.Find("source")) is YamlText { Value: var text } && text.Contains("docker.sock", StringComparison.Ordinal))
         && Proxy().IsMatch(((service.Look("image") ?? service.Look("build")) as YamlText)?.Value ?? "");
 
-    /// <param name="yaml">All texts of the project.</param>
-    /// <param name="document">The project.</param>
-    /// <param name="services">Its services by their names.</param>
-    /// <param name="texts">Fill its variables.</param>
+    /// <summary>Collects the information from a project.</summary>
+    /// <param name="yaml">The text of all files of the project.</param>
+    /// <param name="services">The services, by name.</param>
     public static ProjectFacts Of(string yaml, Section document, IReadOnlyDictionary<string, Section> services, Texts texts) => new(
         ((document.Look("networks") as YamlMap)?.Entries ?? []).Where(network => network.Value is YamlMap map && map.Find("internal") is { } closed && IsTrue(document.Fill(closed)))
             .Select(network => network.Key.Value).ToHashSet(StringComparer.Ordinal),
@@ -39,7 +41,7 @@ internal sealed partial record ProjectFacts(IReadOnlySet<string> ClosedNetworks,
         Services = services,
     };
 
-    /// <summary>What kept a service from the network, in words for people; empty when nothing did.</summary>
+    /// <summary>Describes for the user how a service was isolated from the network; empty if it was not.</summary>
     public string IsolationOf(Section service)
     {
         if (service.Look("network_mode") is { } given && service.Fill(given) is var mode && (mode == "none" || mode.StartsWith("service:", StringComparison.Ordinal) || mode.StartsWith("container:", StringComparison.Ordinal)))
@@ -60,7 +62,7 @@ internal sealed partial record ProjectFacts(IReadOnlySet<string> ClosedNetworks,
         }
 
         service.Take("networks");
-        return "had only networks that are closed to other machines ('internal: true')";
+        return "had only internal networks ('internal: true')";
     }
 
     private static bool IsTrue(string text) => text.Equals("true", StringComparison.OrdinalIgnoreCase);
@@ -71,7 +73,7 @@ internal sealed partial record ProjectFacts(IReadOnlySet<string> ClosedNetworks,
     [GeneratedRegex("proxy|traefik|caddy", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
     private static partial Regex Proxy();
 
-    // As an option, a variable or a line of settings.
+    // Matches the setting as an option, a variable or a configuration line.
     [GeneratedRegex(@"exposedbydefault\W{1,4}false", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
     private static partial Regex NotOpen();
 }

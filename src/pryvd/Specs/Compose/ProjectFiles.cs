@@ -5,12 +5,15 @@ using Pryvd.Model.Fields;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Configuration that lies beside a compose file, or stands in it, and is mounted into containers. It comes along as files of the parts.</summary>
-/// <param name="document">Has the configurations and secrets.</param>
-/// <param name="around">Has the files.</param>
+/// <summary>
+/// Imports the configuration that a compose project mounts into containers, whether inline or from files next to the compose
+/// file. It becomes files of the parts.
+/// </summary>
+/// <param name="document">The compose file, with its 'configs' and 'secrets'.</param>
+/// <param name="around">Provides the files.</param>
 internal sealed partial class ProjectFiles(Section document, ComposeSurroundings around)
 {
-    /// <summary>Of all files together, so that there is room for the rest of the component.</summary>
+    /// <summary>Maximum total size of the files, which leaves space for the rest of the component.</summary>
     private const int MostBytes = SpecLimits.BytesWithParts / 2;
 
     private readonly Section _configs = document.Sub("configs");
@@ -20,20 +23,22 @@ internal sealed partial class ProjectFiles(Section document, ComposeSurroundings
     private readonly HashSet<string> _left = new(StringComparer.Ordinal);
     private int _bytes;
 
-    /// <summary>Secrets of the compose file that are kept by the cluster, by the names of their variables.</summary>
+    /// <summary>The secrets that the cluster must store, by variable name.</summary>
     public IReadOnlyDictionary<string, string> Secrets => _known;
 
-    /// <summary>Texts beside the component, by the paths that it has for them.</summary>
+    /// <summary>The text of the external files, by the path under which the component references them.</summary>
     public IReadOnlyDictionary<string, string> Beside => _texts;
 
-    /// <summary>Whether a volume has nothing that would be missed. A single file comes along if it is a text.</summary>
+    /// <summary>Whether a volume has no data that the import would miss. A single file is imported if it is text.</summary>
     public bool IsEmpty(ServiceVolume volume) => volume.IsFile
         ? around.IsFile(volume.Source) != true || (around.Configuration(volume.Source) is not null && !_left.Contains(volume.Source))
         : around.FilesIn(volume.Source).Count == 0;
 
-    /// <summary>The files of a folder or file of the machine, at their places in the container; null when they are no texts, or too many to come along.</summary>
-    /// <param name="volume">It.</param>
-    /// <param name="most">How many files the part can still have.</param>
+    /// <summary>
+    /// Returns the files of a host folder or host file, with their paths in the container. Returns null if they are not all text,
+    /// or are too many or too large to import.
+    /// </summary>
+    /// <param name="most">How many more files the part can have.</param>
     public IReadOnlyList<File>? Of(ServiceVolume volume, int most)
     {
         var paths = volume.IsFile ? [volume.Source] : around.FilesIn(volume.Source);
@@ -47,8 +52,10 @@ internal sealed partial class ProjectFiles(Section document, ComposeSurroundings
             new File(PlaceOf(file.Path), "", "", IsPath: false, volume.IsFile ? volume.Target : volume.Target + file.Path[volume.Source.TrimEnd('/').Length..], around.ModeOf(file.Path)), file.Path, file.Text!))];
     }
 
-    /// <summary>A file that a program writes: the data of this name begins with it.</summary>
-    /// <param name="isFilled">Whether the data is there, or copied, so that the name is enough.</param>
+    /// <summary>
+    /// Creates the entry for a file that the program writes. The imported content is only the file's initial value.
+    /// </summary>
+    /// <param name="isFilled">Whether the data already exists or will be copied, so that no content is needed.</param>
     public File Begun(ServiceVolume volume, string name, bool isFilled)
     {
         var file = new File(name, "text", "", IsPath: false, "", around.ModeOf(volume.Source)) { IsWritten = true };
@@ -66,7 +73,10 @@ internal sealed partial class ProjectFiles(Section document, ComposeSurroundings
         return WithText(file, volume.Source, text);
     }
 
-    /// <summary>Whether there is room for more texts, which they then have. A whole secret is not in the component.</summary>
+    /// <summary>
+    /// Reserves space for more files, or returns false if they do not fit. Files with a private key do not count, because they
+    /// are stored as secrets.
+    /// </summary>
     private bool Fit(IEnumerable<string> texts)
     {
         var bytes = _bytes + texts.Where(text => !PrivateKey().IsMatch(text)).Sum(text => JsonEncodedText.Encode(text).EncodedUtf8Bytes.Length);
@@ -74,8 +84,8 @@ internal sealed partial class ProjectFiles(Section document, ComposeSurroundings
         return bytes <= MostBytes;
     }
 
-    /// <summary>Neither a private key nor another secret comes into the component.</summary>
-    /// <param name="path">Of the file that has the text; empty where it stands in the compose file.</param>
+    /// <summary>Sets a file's content, with private keys and other secrets replaced by variables.</summary>
+    /// <param name="path">The file that the text comes from; empty if it is inline in the compose file.</param>
     private File WithText(File file, string path, string text)
     {
         if (PrivateKey().IsMatch(text))
@@ -93,7 +103,8 @@ internal sealed partial class ProjectFiles(Section document, ComposeSurroundings
         return file with { Key = "template", Content = Compose.Texts.ForTemplate(open), IsPath = false };
     }
 
-    /// <param name="value">Null when it is not here.</param>
+    /// <summary>Returns the template expression that references a secret.</summary>
+    /// <param name="value">Null if the value is not available to the import.</param>
     private string Opened(string name, string? value)
     {
         var key = value is null ? document.Awaited(name) : document.KeyOf(name, value);
@@ -105,7 +116,10 @@ internal sealed partial class ProjectFiles(Section document, ComposeSurroundings
         return $"{{{{ var[\"{key}\"] }}}}";
     }
 
-    /// <summary>The configurations and secrets that a service names. Several files may name one; of several for a place the last wins.</summary>
+    /// <summary>
+    /// Returns the configs and secrets that a service uses. Several compose files may list them; for the same mount path, the
+    /// last one wins.
+    /// </summary>
     public IEnumerable<File> Named(Service service) =>
         service.Keys.Items("configs").Select(item => Named(service, item, _configs, "/")).Concat(service.Keys.Items("secrets").Select(item => Named(service, item, _secrets, "/run/secrets/"))).OfType<File>()
             .GroupBy(file => file.Mount, StringComparer.Ordinal).Select(same => same.Last());
@@ -122,7 +136,17 @@ internal sealed partial class ProjectFiles(Section document, ComposeSurroundings
         if (all == _configs)
         {
             var file = new File(place, "text", "", IsPath: false, mount, mode);
-            if ((described.Take("content") is { } content ? Written(described, content) : described.Text("environment") is { } source ? document.Shown(source) : null) is { Length: > 0 } written)
+            string? written = null;
+            if (described.Take("content") is { } content)
+            {
+                written = Written(described, content);
+            }
+            else if (described.Text("environment") is { } source)
+            {
+                written = document.Shown(source);
+            }
+
+            if (written is { Length: > 0 })
             {
                 return WithText(file, "", written);
             }
@@ -133,23 +157,25 @@ internal sealed partial class ProjectFiles(Section document, ComposeSurroundings
                 return WithText(file, path, text);
             }
 
-            service.Keys.Note(item.At, name, "does not come along, since its file is missing, no text, or too large; build an image that has it (FROM the image, COPY the file)");
+            service.Keys.Note(item.At, name, "was not imported because its file is missing, not text, or too large; build an image that has it (FROM the image, COPY the file)");
             return null;
         }
 
-        // The cluster keeps secrets; each node that needs one opens it.
+        // The cluster stores secrets, and each node that needs one decrypts it.
         var variable = described.Text("environment") ?? name;
         var value = described.Text("content") ?? (described.Path("file") is { } secret ? around.Configuration(secret) : document.Variable(variable));
         var opened = Opened(variable, value);
         if (value is null)
         {
-            service.Keys.Note(item.At, name, $"is missing, no text, or too large, and the cluster keeps secrets; set it with 'pryvd var set {document.Scope}--secret --string {document.Awaited(variable)}=@FILE'");
+            service.Keys.Note(item.At, name, $"is missing, not text, or too large; store it in the cluster with 'pryvd var set {document.Scope}--secret --string {document.Awaited(variable)}=@FILE'");
         }
 
         return new File(place, "template", opened, IsPath: false, mount, mode);
     }
 
-    /// <summary>What has a private key is a secret as a whole, also with others in it.</summary>
+    /// <summary>
+    /// Returns inline content. Content with a private key is treated as one secret, even if it contains other secrets.
+    /// </summary>
     private static string Written(Section described, YamlNode content) => described.Fill(content) is var whole && PrivateKey().IsMatch(whole) ? whole : described.Kept(content);
 
     private string Named(string path, string text)
@@ -159,23 +185,24 @@ internal sealed partial class ProjectFiles(Section document, ComposeSurroundings
         return name;
     }
 
-    /// <summary>A place in the folder of files that is as short as it can be and still tells what it is.</summary>
+    /// <summary>Returns a short, recognizable path within the part's files folder.</summary>
     private string PlaceOf(string path) => string.Join('/', around.Beside(path).Split('/', StringSplitOptions.RemoveEmptyEntries).Where(part => part is not ("." or "..")).Select(part => Foreign().Replace(part, "-")));
 
     [GeneratedRegex("[^A-Za-z0-9._-]+", RegexOptions.CultureInvariant)]
     private static partial Regex Foreign();
 
-    // As in PEM files, and as Traefik keeps them in acme.json.
+    // Matches keys in PEM files and in Traefik's acme.json.
     [GeneratedRegex(@"-----BEGIN [A-Z ]*PRIVATE KEY-----|""(PrivateKey|key)"": ?""[A-Za-z0-9+/=]{64}", RegexOptions.CultureInvariant)]
     private static partial Regex PrivateKey();
 
-    /// <param name="Place">In the folder of files.</param>
-    /// <param name="Key">How its text is given: text or template.</param>
-    /// <param name="Content">That text, or the path of a file that has it.</param>
-    /// <param name="Mount">Where the container finds it.</param>
+    /// <summary>A file of a part.</summary>
+    /// <param name="Place">The path within the part's files folder.</param>
+    /// <param name="Key">The key under which the content is written: text or template.</param>
+    /// <param name="Content">The content, or the path of a file that has it.</param>
+    /// <param name="Mount">The path in the container.</param>
     public sealed record File(string Place, string Key, string Content, bool IsPath, string Mount, string Mode)
     {
-        /// <summary>Whether its program writes it.</summary>
+        /// <summary>Whether the program writes to the file.</summary>
         public bool IsWritten { get; init; }
 
         public void Write(ComponentText component) => component.Item(() =>

@@ -3,9 +3,12 @@ using Pryvd.Model.Fields;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>The networks of a project. All parts share one here, in which they keep the fixed addresses of one of them.</summary>
-/// <param name="networks">As the compose file describes them.</param>
-/// <param name="members">Services that have no network of their own kind.</param>
+/// <summary>
+/// Converts the networks of a project. In pryvd all parts share one network, which keeps the fixed addresses of one compose
+/// network.
+/// </summary>
+/// <param name="networks">The compose file's top-level 'networks' section.</param>
+/// <param name="members">The services that have no special network mode.</param>
 internal sealed class ProjectNetworks(Section networks, IReadOnlyList<Service> members)
 {
     private static readonly string[] AddressKeys = ["ipv4_address", "ipv6_address", "mac_address", "link_local_ips"];
@@ -13,11 +16,11 @@ internal sealed class ProjectNetworks(Section networks, IReadOnlyList<Service> m
     private IReadOnlyList<(Service Service, string Network, string Address)> Fixed =>
         field ??= [.. members.SelectMany(service => SettingsOf(service).Select(network => (service, network.Name, network.Settings.Text("ipv4_address") ?? ""))).Where(item => item.Item3.Length > 0)];
 
-    /// <summary>The network whose addresses most services have, with its range; null where none has one.</summary>
+    /// <summary>The network with the most fixed addresses, and its range; null if there is none.</summary>
     private (string Name, string Range)? Main => Fixed.GroupBy(item => item.Network).OrderByDescending(same => same.Count()).Select(same => (same.Key, Range: RangeOf(same.Key, same.First().Address)))
         .Where(same => same.Range is not null).Select(same => ((string, string)?)(same.Key, same.Range!)).FirstOrDefault();
 
-    /// <summary>The address of a service as component files have it; null for one that the node gives.</summary>
+    /// <summary>Returns a service's fixed address in component file syntax, or null if the node assigns the address.</summary>
     public string? AddressOf(Service service)
     {
         string? own = null;
@@ -30,43 +33,56 @@ internal sealed class ProjectNetworks(Section networks, IReadOnlyList<Service> m
             }
             else
             {
-                service.Keys.Note("networks", $"{Model.Clip.To(address, 64)} is left out: parts have one network, {(Main is { } range ? $"with the addresses of '{range.Name}'" : "and the file does not say its range ('subnet')")}; name the service '{service.Name}' where others use this address");
+                service.Keys.Note("networks", $"{Model.Clip.To(address, 64)} is left out: all parts share one network, {(Main is { } range ? $"with the addresses of '{range.Name}'" : "and the file does not give its range ('subnet')")}; use the service name '{service.Name}' where other services use this address");
             }
         }
 
         foreach (var (network, settings) in SettingsOf(service))
         {
             AddressKeys.Skip(1).Where(key => settings.Look(key) is not null).ToList()
-                .ForEach(key => service.Keys.Note("networks", $"{key} of '{service.Name}' in '{network}' is left out; the engine gives it one"));
+                .ForEach(key => service.Keys.Note("networks", $"{key} of '{service.Name}' in '{network}' is left out; the engine assigns one"));
         }
 
         return own;
     }
 
-    /// <summary>Says what the shared network lets through or does not have.</summary>
+    /// <summary>Adds notes on how the shared network differs from the compose networks.</summary>
     public void Note(Section document)
     {
         var known = members.Select(service => (service.Name, Networks: NamesOf(service))).ToList();
         var apart = known.SelectMany((one, i) => known.Skip(i + 1).Where(other => !one.Networks.Intersect(other.Networks).Any()).Select(other => $"{one.Name} and {other.Name}")).FirstOrDefault();
         if (apart is not null)
         {
-            document.Note("networks", $"parts share one network, so services that have none in common, such as {apart}, can reach each other here");
+            document.Note("networks", $"all parts share one network, so services without a common network in compose, such as {apart}, can reach each other in pryvd");
         }
 
         var closed = known.Where(member => member.Networks.All(network => networks.Sub(network).IsTrue("internal"))).Select(member => member.Name).ToList();
         if (closed.Count > 0)
         {
-            document.Note("networks", $"nobody outside reaches {string.Join(", ", closed)} here either, but they can reach others, which 'internal: true' forbids in compose");
+            document.Note("networks", $"{string.Join(", ", closed)} cannot be reached from outside in pryvd either, but can make outgoing connections, which 'internal: true' forbids in compose");
         }
 
         foreach (var name in known.SelectMany(member => member.Networks).Distinct(StringComparer.Ordinal))
         {
             var described = networks.Sub(name);
-            var reason = described.IsTrue("external") || described.Look("external") is YamlMap ? "is shared with other projects: their containers and these parts do not find each other by name here; publish the ports that they use"
-                : described.Text("driver") is "macvlan" or "ipvlan" ? "gives containers addresses in the network of the machine; here the ports that they publish are open at the addresses of the node"
-                : described.IsTrue("enable_ipv6") ? "has IPv6, and the network of the parts has none; they are reached at the addresses of the node"
-                : described.Sub("driver_opts").Text("com.docker.network.driver.mtu") is { } mtu ? $"has an MTU of {Model.Clip.To(mtu, 16)}, and the network of the parts has the engine's; set it there ('mtu' in /etc/docker/daemon.json)"
-                : "";
+            var reason = "";
+            if (described.IsTrue("external") || described.Look("external") is YamlMap)
+            {
+                reason = "is shared with other projects: in pryvd their containers and these parts cannot find each other by name; publish the ports that they use";
+            }
+            else if (described.Text("driver") is "macvlan" or "ipvlan")
+            {
+                reason = "gives containers addresses in the machine's network; in pryvd their published ports are open at the addresses of the node";
+            }
+            else if (described.IsTrue("enable_ipv6"))
+            {
+                reason = "has IPv6, but the network of the parts does not; they are reached at the addresses of the node";
+            }
+            else if (described.Sub("driver_opts").Text("com.docker.network.driver.mtu") is { } mtu)
+            {
+                reason = $"has an MTU of {Model.Clip.To(mtu, 16)}, but the network of the parts uses the engine's MTU; set it there ('mtu' in /etc/docker/daemon.json)";
+            }
+
             if (reason.Length > 0)
             {
                 networks.Note(name, $"the network '{name}' {reason}");
@@ -74,7 +90,7 @@ internal sealed class ProjectNetworks(Section networks, IReadOnlyList<Service> m
         }
     }
 
-    /// <summary>The range of a network that has an address; null where the file does not say it.</summary>
+    /// <summary>Returns the network's subnet that contains an address, or null if the file does not give one.</summary>
     private string? RangeOf(string network, string address) => networks.Sub(network).Sub("ipam").Items("config").OfType<YamlMap>().Select(config => PartRange.RangeOf(networks.Of(config).Text("subnet") ?? ""))
         .FirstOrDefault(range => range is not null && PartRange.Of($"{address}/{range.Split('/')[1]}")?.Network == range);
 

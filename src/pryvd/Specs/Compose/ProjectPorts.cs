@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>The ports of a project that are open on the node, and the host names that lead to them. All others are for the parts alone.</summary>
+/// <summary>
+/// The ports that a project publishes on the node, and the host names routed to them. All other ports are reachable only by the
+/// parts.
+/// </summary>
 internal sealed class ProjectPorts
 {
     private const int LongestName = 32;
@@ -37,19 +40,22 @@ internal sealed class ProjectPorts
         }
     }
 
-    /// <summary>The ports that lead to one number and are open in the same way. The protocols of a port here have the same addresses, so what is left would be open wider.</summary>
+    /// <summary>
+    /// Keeps the mappings of one port that have the same bind addresses. All protocols of a port share one set of addresses in
+    /// pryvd, so keeping the others would expose them more widely.
+    /// </summary>
     private static IReadOnlyList<ServicePort> Narrow(Service service, IReadOnlyList<ServicePort> same)
     {
         var byProtocol = same.GroupBy(port => port.Protocol).Select(ports => (Ports: ports.ToList(), Addresses: AddressOf([.. ports]))).ToList();
         foreach (var (ports, _) in byProtocol.Where(other => other.Addresses != byProtocol[0].Addresses))
         {
-            service.Keys.Note(ports[0].At, "ports", string.Create(CultureInfo.InvariantCulture, $"{ports[0].Published}/{ports[0].Protocol} is left out: it is open at other addresses than {byProtocol[0].Ports[0].Protocol}, and a port has one set of them here"));
+            service.Keys.Note(ports[0].At, "ports", string.Create(CultureInfo.InvariantCulture, $"{ports[0].Published}/{ports[0].Protocol} is left out: it is bound to different addresses than {byProtocol[0].Ports[0].Protocol}, and in pryvd a port has only one set of addresses"));
         }
 
         return [.. byProtocol.Where(other => other.Addresses == byProtocol[0].Addresses).SelectMany(other => other.Ports)];
     }
 
-    /// <summary>With commas between; empty for all that the node has.</summary>
+    /// <summary>Returns the comma-separated bind addresses; empty for all addresses of the node.</summary>
     private static string AddressOf(IReadOnlyList<ServicePort> ports) =>
         ports.Any(port => port.Address.Length == 0) ? "" : string.Join(',', ports.Select(port => port.Address == "localhost" ? Loopback : port.Address).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal));
 
@@ -58,7 +64,7 @@ internal sealed class ProjectPorts
         var port = same[0];
         if (!port.IsAnywhere && _open.Find(open => open.Port.Published == port.Published && !open.Port.IsAnywhere) is { } taken)
         {
-            service.Keys.Note(port.At, "ports", string.Create(CultureInfo.InvariantCulture, $"{port.Published} leads to {port.Number} of '{service.Name}' at another address or protocol than to {taken.Port.Number} of '{taken.Service.Name}', and a number of the node leads to one place here; it is left out"));
+            service.Keys.Note(port.At, "ports", string.Create(CultureInfo.InvariantCulture, $"host port {port.Published} is published for both port {port.Number} of '{service.Name}' and port {taken.Port.Number} of '{taken.Service.Name}'; a host port can have only one target, even with different addresses or protocols, so this mapping was skipped"));
             return;
         }
 
@@ -86,23 +92,28 @@ internal sealed class ProjectPorts
 
     private static string ProtocolOf(IEnumerable<ServicePort> same) => same.Select(port => port.Protocol).Distinct().ToList() is [var one] ? one : "both";
 
-    /// <summary>The name of its part, where that has one port alone.</summary>
+    /// <summary>Returns a unique port name. A part's only port is named after the part.</summary>
     private string NameFor(Service service, ServicePort port, bool isOneOfSeveral)
     {
         var number = port.Number.ToString(CultureInfo.InvariantCulture);
         var word = service.Name.Replace('.', '-');
-        var usual = !char.IsAsciiLetter(word[0]) || word.Length > LongestName - number.Length - 1 ? $"port-{number}" : isOneOfSeveral ? $"{word}-{number}" : word;
+        var usual = isOneOfSeveral ? $"{word}-{number}" : word;
+        if (!char.IsAsciiLetter(word[0]) || word.Length > LongestName - number.Length - 1)
+        {
+            usual = $"port-{number}";
+        }
+
         var name = port.IsNamed ? port.Name : usual;
         return Enumerable.Range(1, _services.Count + _open.Count + 1).Select(i => i == 1 ? name : string.Create(CultureInfo.InvariantCulture, $"{name}-{i}"))
             .First(candidate => !_open.Exists(open => Variable(open.Name) == Variable(candidate)));
     }
 
-    /// <summary>Two ports must not come to the same variable.</summary>
+    /// <summary>Converts a port name to its variable name, which must be unique too.</summary>
     private static string Variable(string name) => name.ToUpperInvariant().Replace('-', '_');
 
     private sealed record Open(string Name, Service Service, ServicePort Port, string Protocol, bool IsLocal, bool IsOnNode = false)
     {
-        /// <summary>With commas between; empty for all.</summary>
+        /// <summary>Comma-separated bind addresses; empty for all.</summary>
         public string Address { get; init; } = "";
 
         public IEnumerable<(string Key, string Value)> Words()

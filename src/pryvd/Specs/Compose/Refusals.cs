@@ -1,13 +1,15 @@
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Says beforehand what the cluster would say of a component, because a value is out of its bounds. Images are looked up when it is applied.</summary>
+/// <summary>
+/// Predicts the errors with which the cluster would reject an imported component, such as values out of range. Images are checked
+/// only when the component is applied.
+/// </summary>
 internal static class Refusals
 {
     private static readonly ArtifactFacts AnyImage = new(new string('0', 64), 0, $"sha256:{new string('0', 64)}");
 
-    /// <param name="name">Of the component.</param>
-    /// <param name="yaml">Its file.</param>
-    /// <param name="texts">What lies beside it, by the paths that it has for them.</param>
+    /// <summary>Returns the error messages for a component file.</summary>
+    /// <param name="texts">The text of the external files, by the path under which the component references them.</param>
     public static IEnumerable<string> Of(string name, string yaml, IReadOnlyDictionary<string, string>? texts = null)
     {
         var images = SpecFiles.Contents(yaml).ToDictionary(image => image.Name, _ => AnyImage, StringComparer.Ordinal);

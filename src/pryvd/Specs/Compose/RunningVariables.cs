@@ -3,21 +3,23 @@ using Pryvd.Model.Fields;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Variables with which a project was started and that are not set where it is read, or have another value: sudo drops what somebody exported and has a home of its own, and compose remembers
-/// nothing of <c>--env-file</c>. What its containers have for a text that names one tells the value.
+/// Recovers the variables that a running project was started with, where they are now unset or different: sudo drops exported
+/// variables and changes HOME, and compose does not remember <c>--env-file</c>. The values are inferred from the settings of the
+/// running containers.
 /// </summary>
-/// <param name="Values">Of those that had one which is not known here.</param>
-/// <param name="Unset">Those that had none there either.</param>
+/// <param name="Values">The inferred values of the variables that differ from the current environment.</param>
+/// <param name="Unset">The variables that were also unset when the project was started.</param>
 public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values, IReadOnlySet<string> Unset)
 {
     private const string Profiles = "COMPOSE_PROFILES";
     private const string Home = "HOME";
     private const string Volumes = "volumes";
 
+    /// <summary>Infers the variables.</summary>
     /// <param name="file">Name of the compose file.</param>
-    /// <param name="yaml">Its text, which can be read.</param>
-    /// <param name="around">What it refers to.</param>
-    /// <param name="running">What the containers of each service have, by the keys that say it in compose files. Settings with a name are NAME=VALUE.</param>
+    /// <param name="yaml">Text of the compose file, which must be valid.</param>
+    /// <param name="running">The settings of each service's running containers, by compose key. Named settings have the form
+    /// NAME=VALUE.</param>
     public static RunningVariables Of(string file, string yaml, ComposeSurroundings around, IReadOnlyDictionary<string, ILookup<string, string>> running)
     {
         var notes = new Notes(file, _ => null);
@@ -39,7 +41,7 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
         open = [.. open.Where(item => !item.IsSame)];
         Solve();
 
-        // What no text tells alone is as it is here.
+        // Assume the current value for variables that no setting determines by itself, and solve again.
         known = Present(open.SelectMany(item => Texts.NamesIn(item.Open)).Concat(same));
         Solve();
         return new RunningVariables(values, same.Where(name => texts.ValueOf(name) is null).ToHashSet(StringComparer.Ordinal));
@@ -63,10 +65,13 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
         }
     }
 
-    /// <summary>An engine puts the name of the project in front of that of a volume, and shows paths as the machine has them.</summary>
+    /// <summary>
+    /// Whether a running container's volume matches the text. Engines prefix volume names with the project name and report
+    /// absolute paths.
+    /// </summary>
     private static bool IsVolume(string has, string text, ComposeSurroundings around) => text is ['.', ..] ? has == around.Absolute(text) : has.EndsWith($"_{text}", StringComparison.Ordinal);
 
-    /// <summary>What stands in a text for a variable, if the whole came of it; else null.</summary>
+    /// <summary>Returns the variable value that turns the text into the actual string, or null if there is none.</summary>
     private static string? Solved(string text, string variable, string whole)
     {
         var times = text.Split(variable).Length - 1;
@@ -74,7 +79,10 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
         return length >= 0 && at + length <= whole.Length && whole.Substring(at, length) is var value && text.Replace(variable, value, StringComparison.Ordinal) == whole ? value : null;
     }
 
-    /// <summary>The texts of a service that its containers show, each with its open variables and with what these are here.</summary>
+    /// <summary>
+    /// Returns the settings of a service that are visible in its containers, each with variables unexpanded and with their
+    /// current values.
+    /// </summary>
     private static IEnumerable<(string Key, string Open, string Filled)> TextsOf(Section service, Texts texts, ComposeSurroundings around)
     {
         foreach (var key in (string[])["environment", "labels"])
@@ -102,7 +110,7 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
             yield return (key, texts.Unfilled(service.Look(key)), texts.Of(service.Look(key)));
         }
 
-        // An engine shows a mere number with the port that it has chosen.
+        // Skip a port that is only a variable: the engine reports it together with the host port that it chose.
         foreach (var port in ((service.Look("ports") as YamlList)?.Items.OfType<YamlText>() ?? []).Where(port => !Texts.IsVariable(texts.Unfilled(port))))
         {
             yield return ("ports", texts.Unfilled(port), texts.Of(port));
@@ -117,7 +125,7 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
         yield return ("command", Words(command, texts.Unfilled), Words(command, texts.Of));
     }
 
-    /// <summary>SOURCE:TARGET, where ~ is a variable, too.</summary>
+    /// <summary>Formats a volume as SOURCE:TARGET, treating ~ as a variable.</summary>
     private static string Mount(YamlNode volume, Func<YamlNode?, string> textOf, string home)
     {
         var text = volume is YamlMap map ? $"{textOf(map.Find("source"))}:{textOf(map.Find("target"))}" : textOf(volume);
@@ -126,7 +134,9 @@ public sealed record RunningVariables(IReadOnlyDictionary<string, string> Values
 
     private static string Words(YamlNode? command, Func<YamlNode?, string> textOf) => string.Join(' ', command is YamlList list ? list.Items.Select(textOf) : ShellWords.Split(textOf(command))?.Words ?? []);
 
-    /// <summary>One without a value takes that of the variable with its name.</summary>
+    /// <summary>
+    /// Returns the name and value of each setting. A setting without a value takes the variable of the same name.
+    /// </summary>
     private static IEnumerable<(string Name, YamlNode Value)> Pairs(YamlNode? settings) => settings switch
     {
         YamlMap map => map.Entries.Select(entry => (entry.Key.Value, entry.Value is YamlText { IsNothing: true } ? Same(entry.Key, entry.Key.Value) : Section.Scalar(entry.Value))),

@@ -5,16 +5,18 @@ using Pryvd.Model.Components;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// Passwords and keys of a compose file, of what lies beside it, and of the environment of whoever imports it. They do not come into component files, which people show and keep in git:
-/// a variable of the cluster stands for each, and a note says how to set it as a secret.
+/// Extracts passwords and keys from a compose file, its related files and the importing user's environment. Component files are
+/// shared and kept in git, so each secret is replaced with a cluster variable, and a note explains how to set it.
 /// </summary>
-/// <param name="around">Has what the cluster knows of them.</param>
+/// <param name="around">Provides the secrets that the cluster already stores.</param>
 internal sealed partial class SealedValues(ComposeSurroundings around)
 {
-    /// <summary>Shorter ones may stand in a text for something else.</summary>
+    /// <summary>Shorter secrets are not searched for in general text, because they could match something else.</summary>
     private const int ShortestHidden = 6;
 
-    /// <summary>From here on, one with letters and others is no part of another word.</summary>
+    /// <summary>
+    /// A secret of at least this length that mixes letters and other characters is assumed not to be part of another word.
+    /// </summary>
     private const int ShortestSure = 8;
 
     private const int LongestName = 200;
@@ -29,8 +31,8 @@ internal sealed partial class SealedValues(ComposeSurroundings around)
     private readonly Dictionary<string, int> _numbers = new(StringComparer.Ordinal);
     private readonly HashSet<string> _words = new(StringComparer.Ordinal);
 
-    /// <summary>What stands in a component for the value of a variable: the value itself, without the secrets in it.</summary>
-    /// <param name="command">Writes the value to standard output; null when a person has to put it into a file.</param>
+    /// <summary>Returns a variable's value with its secrets replaced by cluster variables.</summary>
+    /// <param name="command">A shell command that prints the value; null if the user must put it into a file.</param>
     public string Seal(string name, string value, string? command)
     {
         if (Plain().IsMatch(name))
@@ -38,27 +40,40 @@ internal sealed partial class SealedValues(ComposeSurroundings around)
             Know(value);
         }
 
-        return Flag().IsMatch(value) ? value
-            : SecretNames.Has(name) ? Keep(name, value, command)
-            : SecretsInText.Replace(PasswordOfAddress().Replace(value, password => Keep($"{name}_PASSWORD", password.Value, null)), (setting, secret) => Found($"{name}_{setting}", secret));
+        if (Flag().IsMatch(value))
+        {
+            return value;
+        }
+
+        if (SecretNames.Has(name))
+        {
+            return Keep(name, value, command);
+        }
+
+        return SecretsInText.Replace(PasswordOfAddress().Replace(value, password => Keep($"{name}_PASSWORD", password.Value, null)), (setting, secret) => Found($"{name}_{setting}", secret));
     }
 
-    /// <summary>A command or configuration without the secrets in it.</summary>
+    /// <summary>Replaces the secrets in a command or configuration text with cluster variables.</summary>
     public string Within(string text) => SecretsInText.Replace(Hidden(text), Found);
 
     /// <inheritdoc cref="Texts.Behind"/>
     public string Behind(string option, string word) => SecretsInText.IsOf(option, word) ? Found(option.TrimStart('-'), word) : word;
 
-    /// <summary>Takes note of a word that is no secret, such as the name of a user. Many passwords of examples are the same word, which then says nothing where it stands alone.</summary>
+    /// <summary>
+    /// Records a value that is not secret, such as a user name. Example passwords often equal such a value, so finding it in a
+    /// text does not indicate a secret.
+    /// </summary>
     public void Know(string word) => _words.Add(word);
 
     private string Found(string name, string value) => _byValue.TryGetValue(value, out var key) ? Texts.Variable(ClusterVariables.Prefix + key) : Keep(name, value, null);
 
-    /// <summary>Another secret stays as it stands.</summary>
+    /// <summary>
+    /// Replaces a secret with a cluster variable. A value that already references a variable is left unchanged.
+    /// </summary>
     private string Keep(string name, string value, string? command) => Texts.HasVariable(value) ? value : Texts.Variable(ClusterVariables.Prefix + KeyOf(name, value, command));
 
-    /// <summary>The variable that stands for a secret.</summary>
-    /// <param name="command">As for <see cref="Seal"/>.</param>
+    /// <summary>Returns the name of the cluster variable for a secret.</summary>
+    /// <param name="command">See <see cref="Seal"/>.</param>
     public string KeyOf(string name, string value, string? command = null)
     {
         var own = Own(name);
@@ -74,7 +89,10 @@ internal sealed partial class SealedValues(ComposeSurroundings around)
         return key;
     }
 
-    /// <summary>The variable that somebody gives to the cluster, because its value is not here: that of the present version, if it names one. No other value gets it.</summary>
+    /// <summary>
+    /// Returns the variable that the user must set in the cluster, because the import does not have its value. Reuses the current
+    /// version's variable if there is one. No other value is assigned to that variable.
+    /// </summary>
     public string Awaited(string name)
     {
         if (!_awaited.TryGetValue(name, out var key))
@@ -87,13 +105,16 @@ internal sealed partial class SealedValues(ComposeSurroundings around)
         return key;
     }
 
-    /// <summary>Whether it is the variable of that name, or one with a number behind it.</summary>
+    /// <summary>Whether the key is the base name, with or without a numeric suffix.</summary>
     private static bool IsOf(string key, string own) => key.StartsWith(own, StringComparison.Ordinal) && Number().IsMatch(key[own.Length..]);
 
     private static string Own(string name) => Foreign().Replace(Model.Clip.To(name, LongestName), "_");
 
-    /// <summary>Several files may give several values to one name, and so may several versions of one.</summary>
-    /// <param name="isNew">Whether it gets a value now.</param>
+    /// <summary>
+    /// Returns an unused key, adding a numeric suffix if needed. Different files, or different versions of a file, may give one
+    /// name different values.
+    /// </summary>
+    /// <param name="isNew">Whether the key is being assigned a value now.</param>
     private string Free(string name, bool isNew)
     {
         var key = name;
@@ -106,7 +127,7 @@ internal sealed partial class SealedValues(ComposeSurroundings around)
         return key;
     }
 
-    /// <summary>A text without the secrets that are known, wherever they stand in it.</summary>
+    /// <summary>Replaces the already known secrets wherever they appear in a text.</summary>
     public string Hidden(string text)
     {
         foreach (var (key, (value, _)) in _known.Where(secret => secret.Value.Value.Length > 0 && text.Contains(secret.Value.Value, StringComparison.Ordinal)).OrderByDescending(secret => secret.Value.Value.Length))
@@ -117,28 +138,42 @@ internal sealed partial class SealedValues(ComposeSurroundings around)
         return text;
     }
 
-    /// <summary>A mere word counts only where a value stands: alone, in quotes, or behind a sign or an option. One that people read elsewhere, too, counts as in -pWORD.</summary>
-    private string FormOf(string value) => value.Length < ShortestHidden || _words.Contains(value) ? $@"(?<=(?:^|\s)-p){Regex.Escape(value)}(?![\w-]|\.\w)"
-        : value.Length >= ShortestSure && value.Any(char.IsAsciiLetter) && !value.All(char.IsAsciiLetter) ? Regex.Escape(value)
-        : $@"(?:(?<=^|[""'=:@])|(?<=(?:^|\s)--?[\w-]+ ?)){Regex.Escape(value)}(?![\w-]|\.\w)";
+    /// <summary>
+    /// Returns the pattern that finds a secret in text. A plain word matches only in value position: alone, in quotes, or after a
+    /// separator or an option. A short value, or one that is also public, matches only as in -pWORD.
+    /// </summary>
+    private string FormOf(string value)
+    {
+        if (value.Length < ShortestHidden || _words.Contains(value))
+        {
+            return $@"(?<=(?:^|\s)-p){Regex.Escape(value)}(?![\w-]|\.\w)";
+        }
 
-    /// <summary>The secrets that a component file names, with their values.</summary>
+        if (value.Length >= ShortestSure && value.Any(char.IsAsciiLetter) && !value.All(char.IsAsciiLetter))
+        {
+            return Regex.Escape(value);
+        }
+
+        return $@"(?:(?<=^|[""'=:@])|(?<=(?:^|\s)--?[\w-]+ ?)){Regex.Escape(value)}(?![\w-]|\.\w)";
+    }
+
+    /// <summary>Returns the secrets that a component file references, with their values.</summary>
     public IReadOnlyDictionary<string, string> In(string component) =>
         _known.Where(secret => component.Contains($"${{{ClusterVariables.Prefix}{secret.Key}}}", StringComparison.Ordinal)).ToDictionary(secret => secret.Key, secret => secret.Value.Value, StringComparer.Ordinal);
 
-    /// <summary>The command that sets all secrets of a file in the cluster, each for its component alone.</summary>
-    /// <param name="files">Their paths; a name with spaces, such as that of standard input, is none.</param>
+    /// <summary>Returns the command that stores all secrets of a file in the cluster, each scoped to its component.</summary>
+    /// <param name="files">The file paths. A name with spaces, such as "standard input", is not a path and becomes "-".</param>
     public static string Command(params IReadOnlyList<string> files) => $"'pryvd component import {string.Join(' ', files.Select(file => file.Contains(' ', StringComparison.Ordinal) ? "-" : file))} --secrets | pryvd var import -'";
 
-    /// <summary>Says how to set each secret that a text names.</summary>
-    /// <param name="text">Of a component.</param>
-    /// <param name="note">Takes the name of a secret, and what to say.</param>
-    /// <param name="how">What sets it; null for its own command.</param>
+    /// <summary>Adds a note on how to set each secret that a text references.</summary>
+    /// <param name="text">Text from a component.</param>
+    /// <param name="note">Receives the secret's name and the advice.</param>
+    /// <param name="how">The instructions to give; null to use each secret's own command.</param>
     public void Tell(string text, Action<string, string> note, string? how = null)
     {
         foreach (var (key, (_, command)) in _known.Where(secret => text.Contains(Texts.Variable(ClusterVariables.Prefix + secret.Key), StringComparison.Ordinal)))
         {
-            note(key, $"looks like a secret, and is not in the file; {how ?? $"set it in the cluster with {command}"}");
+            note(key, $"looks like a secret, so it was left out of the file; {how ?? $"set it in the cluster with {command}"}");
         }
     }
 
@@ -148,11 +183,11 @@ internal sealed partial class SealedValues(ComposeSurroundings around)
     [GeneratedRegex("^(|true|false|yes|no|on|off|null|none|[01])$", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
     private static partial Regex Flag();
 
-    // Variables whose values people read elsewhere, too.
+    // Names of variables whose values are not secret and also appear elsewhere.
     [GeneratedRegex("(USER|NAME|LOGIN|DB|DATABASE|SCHEMA|HOST)$", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
     private static partial Regex Plain();
 
-    // What tells values of one name apart.
+    // The suffix that distinguishes different values of one name.
     [GeneratedRegex("^(_[0-9]+)?$", RegexOptions.CultureInvariant)]
     private static partial Regex Number();
 

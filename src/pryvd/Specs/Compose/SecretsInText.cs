@@ -3,17 +3,20 @@ using Pryvd.Model;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Finds secrets in commands and configuration: the passwords of addresses, and what settings such as <c>--password=VALUE</c> and <c>api_key: VALUE</c> say. Ordinary text has none.</summary>
+/// <summary>
+/// Finds secrets in commands and configuration: passwords in URLs, and the values of settings such as <c>--password=VALUE</c> and
+/// <c>api_key: VALUE</c>. Ordinary prose does not match.
+/// </summary>
 internal static partial class SecretsInText
 {
     private const string Name = @"(?<name>[A-Za-z][\w.-]{0,63})";
 
-    // In quotes, or without them. What a variable stands for is no secret any more.
+    // A quoted or unquoted value. Values that were already replaced with a variable do not match.
     private const string Quoted = """(?:"(?<value>[^"\n\ue000]+)"|'(?<value>[^'\n\ue000]+)'|""";
     private const string Word = Quoted + @"(?<value>(?>[^\s""'`,;&|<>()\ue000]+))(?!\ue000))";
 
-    /// <param name="text">It.</param>
-    /// <param name="with">What stands for a secret, by a name for it and its value.</param>
+    /// <summary>Replaces the secrets in a text.</summary>
+    /// <param name="with">Returns the replacement for a secret, given a suggested name and the value.</param>
     public static string Replace(string text, Func<string, string, string> with)
     {
         foreach (var form in (Regex[])[Line(), Assigned(), Option()])
@@ -30,13 +33,15 @@ internal static partial class SecretsInText
         }
     }
 
-    /// <summary>Whether a word is the secret of the option before it.</summary>
+    /// <summary>Whether an argument is the secret value of the preceding option.</summary>
     public static bool IsOf(string option, string word) => word.Length > 0 && option.StartsWith('-') && IsSecret(option.TrimStart('-'), word);
 
-    /// <summary>Within a text, <c>password_encryption</c> says how and <c>partition-key</c> says which.</summary>
+    /// <summary>
+    /// Within a text, the name must also end like a secret: <c>password_encryption</c> and <c>partition-key</c> are not secrets.
+    /// </summary>
     private static bool IsSecret(string name, string value) => SecretNames.Has(name) && Ending().IsMatch(name) && !Reference().IsMatch(value) && !Plain().IsMatch(value);
 
-    // A line of its own, as in YAML, TOML, INI and the files of Redis.
+    // A setting on its own line, as in YAML, TOML, INI and Redis configuration files.
     [GeneratedRegex(@"^[ \t]*(?:- )?[""']?(?:" + Name + @"[""']?[ \t]*[:=][ \t]*|(?<name>requirepass|masterauth)[ \t]+)" + Quoted + @"(?<value>[^\s""'\ue000]+?)),?[ \t\r]*(?:[ \t][#;].*)?$", RegexOptions.CultureInvariant | RegexOptions.Multiline)]
     private static partial Regex Line();
 
@@ -53,11 +58,11 @@ internal static partial class SecretsInText
     [GeneratedRegex("(PASSWORD|PASSWD|PASSPHRASE|SECRET|REQUIREPASS|MASTERAUTH|TOKEN|(^|[_.-])(PASS|PW|PWD)|(API|SECRET|ACCESS|PRIVATE|ENCRYPTION|SIGNING|MASTER|SHARED)[_.-]?KEY)$", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
     private static partial Regex Ending();
 
-    // To a variable of a shell or a template, or to something else in the text.
+    // A reference to a shell or template variable, or to something else in the text.
     [GeneratedRegex("^[$%{<]", RegexOptions.CultureInvariant)]
     private static partial Regex Reference();
 
-    // Flags, numbers, paths, further options and marks of YAML.
+    // Booleans, numbers, paths, other options and YAML syntax.
     [GeneratedRegex(@"^(?:[-\[(*&!|>~@].*|(?:/[\w.-]+)+/?|true|false|yes|no|on|off|none|null|nil|required|optional|string|[0-9]{1,5})$", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
     private static partial Regex Plain();
 }

@@ -2,30 +2,28 @@ using Pryvd.Model.Fields;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>A map of a compose file. What nobody takes out of it gets a note.</summary>
-/// <param name="map">Null when there is none.</param>
-/// <param name="texts">Fill its variables.</param>
-/// <param name="notes">Take what is to be said.</param>
+/// <summary>A map in a compose file. It tracks which keys the import uses, so that the unused ones can get a note.</summary>
+/// <param name="map">Null if the section does not exist.</param>
 internal sealed class Section(YamlMap? map, Texts texts, Notes notes)
 {
     private readonly HashSet<string> _taken = new(StringComparer.Ordinal);
 
     public bool IsThere => map is not null;
 
-    /// <summary>Null when the key is missing or has nothing.</summary>
+    /// <summary>Marks a key as used and returns its value, or null if it is missing or empty.</summary>
     public YamlNode? Take(string key)
     {
         _taken.Add(key);
         return map?.Find(key) is var value and not YamlText { IsNothing: true } ? value : null;
     }
 
-    /// <summary>The value of a key, which still gets its note.</summary>
+    /// <summary>Returns the value of a key without marking it as used.</summary>
     public YamlNode? Look(string key) => map?.Find(key);
 
-    /// <summary>The text of a value with its variables filled in.</summary>
+    /// <summary>Returns the text of a value with its variables interpolated.</summary>
     public string Fill(YamlNode value) => texts.Of(value);
 
-    /// <summary>The same without secrets, for which variables of the cluster stand.</summary>
+    /// <summary>Returns the interpolated text of a value, with secrets replaced by cluster variables.</summary>
     public string Kept(YamlNode value) => texts.Kept(value);
 
     /// <inheritdoc cref="SealedValues.Seal"/>
@@ -40,19 +38,22 @@ internal sealed class Section(YamlMap? map, Texts texts, Notes notes)
     /// <inheritdoc cref="Texts.Scope"/>
     public string Scope => texts.Scope;
 
-    /// <summary>A text of the project without its secrets.</summary>
+    /// <summary>Replaces the secrets in a text of the project with cluster variables.</summary>
     public string Within(string text) => texts.Within(text);
 
-    /// <summary>The secrets for which variables stand in a text, by those.</summary>
+    /// <summary>Returns the secrets that a text references, by variable name.</summary>
     public IReadOnlyDictionary<string, string> SecretsIn(string text) => texts.SecretsIn(Compose.Texts.ForComponent(text));
 
-    /// <summary>Value of a variable, from outside or from the file <c>.env</c>; null when it is not set.</summary>
+    /// <summary>Returns a variable from the environment or the <c>.env</c> file, or null if it is not set.</summary>
     public string? Variable(string name) => texts.ValueOf(name);
 
-    /// <summary>What an instance gets for a variable, which is no secret; null when it is not set.</summary>
+    /// <summary>Returns the value that an instance gets for a variable, with secrets replaced; null if it is not set.</summary>
     public string? Shown(string name) => texts.Main.ShownOf(name);
 
-    /// <summary>The labels as NAME=VALUE, of several with one name the last, as a file has it that changes another one. They still get their note.</summary>
+    /// <summary>
+    /// Returns the labels as NAME=VALUE, without marking the key as used. For duplicate names the last one wins, as with override
+    /// files.
+    /// </summary>
     public IReadOnlyList<string> Labels() => Look("labels") switch
     {
         YamlMap labels => [.. labels.Entries.Select(entry => $"{entry.Key.Value}={Fill(Scalar(entry.Value))}")],
@@ -63,12 +64,12 @@ internal sealed class Section(YamlMap? map, Texts texts, Notes notes)
     /// <summary>The text of a key; null when it is missing or empty.</summary>
     public string? Text(string key) => texts.Of(Take(key)) is { Length: > 0 } text ? text : null;
 
-    /// <summary>A path as it is from the first file on; null when it is missing or empty.</summary>
+    /// <summary>Returns a path relative to the main compose file, or null if the key is missing or empty.</summary>
     public string? Path(string key) => Text(key) is { } path ? texts.PathOf(path, Look(key)!.At) : null;
 
     public bool IsTrue(string key) => Text(key)?.ToLowerInvariant() is "true" or "yes" or "on" or "y";
 
-    /// <summary>A number or flag as compose writes it, where the file has it without quotes.</summary>
+    /// <summary>Normalizes an unquoted number or Boolean the way compose does.</summary>
     public static YamlNode Scalar(YamlNode value) => value is YamlText { IsPlain: true } plain ? plain with { Value = PlainScalar.Of(plain.Value) } : value;
 
     /// <summary>The items of a list; a value that is no list counts as one item.</summary>
@@ -81,7 +82,7 @@ internal sealed class Section(YamlMap? map, Texts texts, Notes notes)
 
     public IReadOnlyList<string> Texts(string key) => [.. Items(key).Select(texts.Of)];
 
-    /// <summary>Words of a command, which the cluster may complete.</summary>
+    /// <summary>Returns the arguments of a command, which may contain cluster variables.</summary>
     public IReadOnlyList<string> Words(string key)
     {
         var words = Items(key).Select(texts.Among).ToList();
@@ -92,10 +93,9 @@ internal sealed class Section(YamlMap? map, Texts texts, Notes notes)
 
     public Section Of(YamlMap item) => new(item, texts, notes);
 
-    /// <summary>Reads an amount. One that cannot be read is left out, with a note.</summary>
-    /// <param name="key">Its key.</param>
-    /// <param name="read">Null for what is no such amount.</param>
-    /// <param name="form">What it should be.</param>
+    /// <summary>Reads a quantity. An invalid one is skipped with a note.</summary>
+    /// <param name="read">Converts the text; returns null if it is invalid.</param>
+    /// <param name="form">Describes the expected value, for the note.</param>
     public string? Amount(string key, Func<string, string?> read, string form)
     {
         if (Text(key) is not { } text)
@@ -112,20 +112,20 @@ internal sealed class Section(YamlMap? map, Texts texts, Notes notes)
         return amount;
     }
 
-    /// <summary>Where the key stands; the map itself when it is missing.</summary>
+    /// <summary>Returns the position of a key, or of the map if the key is missing.</summary>
     public Place PlaceOf(string key) => map?.Entries.FirstOrDefault(entry => entry.Key.Value == key).Key?.At ?? map?.At ?? default;
 
     public void Note(string key, string advice) => notes.Add(PlaceOf(key), key, advice);
 
-    /// <summary>Says what is known of a key that has no counterpart.</summary>
+    /// <summary>Adds the standard advice for a key that has no equivalent.</summary>
     public void NoteLack(string key, string path) => notes.Rest(PlaceOf(key), key, path);
 
     public void Note(Place at, string key, string advice) => notes.Add(at, key, advice);
 
     public void Note(ServiceVariable variable, string advice) => notes.Add(new ImportNote(variable.File ?? notes.File, variable.Line, variable.Name, advice));
 
-    /// <summary>Notes all keys that nobody took, except extensions and those without a value.</summary>
-    /// <param name="prefix">The keys above this map, such as <c>deploy.</c></param>
+    /// <summary>Adds notes for all unused keys, except extensions and empty values.</summary>
+    /// <param name="prefix">The parent keys of this map, such as <c>deploy.</c></param>
     public void NoteRest(string prefix = "")
     {
         foreach (var (key, value) in map?.Entries ?? [])

@@ -2,7 +2,7 @@ using Pryvd.Model.Fields;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>A service of a compose file, with what other services must know of it.</summary>
+/// <summary>A service of a compose file, with the information that other services need about it.</summary>
 internal sealed class Service(YamlText key, Section section)
 {
     public string Name => key.Value;
@@ -11,16 +11,16 @@ internal sealed class Service(YamlText key, Section section)
 
     public Section Keys => section;
 
-    /// <summary>Texts of the container, not of the component file.</summary>
+    /// <summary>The variables as the container sees them, not in component file syntax.</summary>
     public required IReadOnlyList<ServiceVariable> Environment { get; init; }
 
-    /// <summary>Takes the place of the image's own. Null for that one, empty for none.</summary>
+    /// <summary>Replaces the image's entry point. Null keeps the image's; empty means none.</summary>
     public required IReadOnlyList<string>? Entrypoint { get; init; }
 
-    /// <summary>Empty for the command of the image.</summary>
+    /// <summary>Empty to use the image's command.</summary>
     public required IReadOnlyList<string> Command { get; init; }
 
-    /// <summary>All words of the entry point and the command.</summary>
+    /// <summary>The entry point followed by the command.</summary>
     public IEnumerable<string> Words => [.. Entrypoint ?? [], .. Command];
 
     public required IReadOnlyList<ServicePort> Ports { get; init; }
@@ -29,9 +29,9 @@ internal sealed class Service(YamlText key, Section section)
 
     public required IReadOnlyList<ServiceVolume> Volumes { get; init; }
 
-    /// <summary>Each service that must be there before, with the condition.</summary>
+    /// <summary>The services that must start first, each with its condition.</summary>
     public required IReadOnlyList<(string Service, string Condition)> DependsOn { get; init; }
 
-    /// <summary>Names under which other services reach it in compose.</summary>
+    /// <summary>The names by which other services reach this service in compose.</summary>
     public required IReadOnlyList<string> HostNames { get; init; }
 }

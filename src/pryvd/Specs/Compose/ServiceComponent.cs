@@ -20,7 +20,7 @@ internal sealed class ServiceComponent(Service service, Neighbours others, Proje
         var program = new ServiceProgram(service, _component, around);
         if (service.DependsOn.Count > 0)
         {
-            service.Keys.Note("depends_on", "components start at the same time, and one that fails without another is started again; to start them in order, apply one file after the other");
+            service.Keys.Note("depends_on", "components start at the same time, and one that fails without its dependency is restarted; to start them in order, apply the files one at a time");
         }
 
         _component.Add("component", service.Name);
@@ -30,7 +30,7 @@ internal sealed class ServiceComponent(Service service, Neighbours others, Proje
         Environment();
         Run();
         Ports();
-        program.Restart(_restart, _deploy, ServiceHealth.Write(service, word => Word("healthcheck", word), _component), "as in compose; leave it out to have an instance restarted that fails its checks");
+        program.Restart(_restart, _deploy, ServiceHealth.Write(service, word => Word("healthcheck", word), _component), "as in compose; remove this to restart an instance that fails its checks");
         ServiceResources.Write(service, _deploy, _component);
         ServiceResources.Constraints(_deploy, _component);
         new PartSettings(service, ServiceData.Write(service, others, _component, around), isLabelled: false, isOnNode: true, around).Write(_component);
@@ -48,8 +48,8 @@ internal sealed class ServiceComponent(Service service, Neighbours others, Proje
         var count = _deploy.Text("mode") is "global" or "global-job" ? SpecFields.EachNode : _deploy.Text("replicas") ?? service.Keys.Text("scale");
         if (project.IsolationOf(service.Keys) is { Length: > 0 } isolation)
         {
-            _component.Add("count", 0, $"it {isolation} in compose, and has the network of its node here; 'count: {count ?? "1"}' starts it all the same");
-            service.Keys.Note(service.Key.At, service.Name, $"it {isolation} in compose. Containers have the whole network of their node here, so it does not run: 'count' is 0. Keep it in compose, or start it when a firewall does the same");
+            _component.Add("count", 0, $"it {isolation} in compose, but would use its node's network in pryvd; 'count: {count ?? "1"}' starts it anyway");
+            service.Keys.Note(service.Key.At, service.Name, $"it {isolation} in compose. In pryvd containers have full access to their node's network, so it is not started: 'count' is 0. Keep it in compose, or start it once a firewall isolates it");
         }
         else if (profiles.Count > 0)
         {
@@ -61,7 +61,7 @@ internal sealed class ServiceComponent(Service service, Neighbours others, Proje
         }
     }
 
-    /// <summary>How to make an image that has no name.</summary>
+    /// <summary>Adds a note on how to build an image that has no name.</summary>
     private void ToBuild()
     {
         var described = service.Keys.Sub("build");
@@ -93,7 +93,7 @@ internal sealed class ServiceComponent(Service service, Neighbours others, Proje
         {
             var names = string.Join(", ", unnamed);
             _component.Comment($"needs the address of {names}, and no setting here gives it");
-            service.Keys.Note(service.DependsOn.Count > 0 ? "depends_on" : "command", $"no setting gives the address of {names}, and the names do not resolve here; set the addresses in the program's own way, or add the names to /etc/hosts of the nodes");
+            service.Keys.Note(service.DependsOn.Count > 0 ? "depends_on" : "command", $"no setting gives the address of {names}, and service names do not resolve in pryvd; set the addresses in the program's own configuration, or add the names to /etc/hosts on the nodes");
         }
 
         if (service.Environment.Count == 0)
@@ -108,7 +108,7 @@ internal sealed class ServiceComponent(Service service, Neighbours others, Proje
                 if (!SpecRules.IsVariableName(variable.Name))
                 {
                     _component.Comment($"{variable.Name}: {variable.Value}");
-                    service.Keys.Note(variable, "names of variables have letters, digits and _ here; set it in the program's own way, or with ENV in an image of your own");
+                    service.Keys.Note(variable, "variable names in pryvd may contain only letters, digits and _; set it in the program's own configuration, or with ENV in your own image");
                     continue;
                 }
 
@@ -119,7 +119,7 @@ internal sealed class ServiceComponent(Service service, Neighbours others, Proje
 
     private void NoteAddress(string other, string? file, int line) => service.Keys.Note(
         new ServiceVariable(Neighbours.AddressOf(other), "", file, line),
-        $"'{other}' does not resolve here; give its address with 'pryvd var set {Neighbours.AddressOf(other)}=ADDRESS', which is {Loopback} if all runs on one node, else that of its node");
+        $"'{other}' does not resolve in pryvd; set its address with 'pryvd var set {Neighbours.AddressOf(other)}=ADDRESS': {Loopback} if everything runs on one node, otherwise the address of its node");
 
     private void Run()
     {
@@ -129,7 +129,7 @@ internal sealed class ServiceComponent(Service service, Neighbours others, Proje
         }
         else if (!_restart.IsSaid)
         {
-            service.Keys.Note(service.Key.At, "restart", "compose would not start it again when it ends, and the cluster does, as a server needs it; 'run: once' leaves it ended");
+            service.Keys.Note(service.Key.At, "restart", "compose would not restart it when it exits, but pryvd does, because it looks like a server; use 'run: once' to leave it stopped");
         }
     }
 
@@ -145,12 +145,12 @@ internal sealed class ServiceComponent(Service service, Neighbours others, Proje
         ports.ToList().ForEach(Advise);
         foreach (var port in service.Ports.Where(port => !port.IsTcp))
         {
-            service.Keys.Note(port.At, "ports", string.Create(CultureInfo.InvariantCulture, $"ports are for TCP; the program is reached at {port.Number}/{port.Protocol} of its node without an entry, so keep others that use it off the node"));
+            service.Keys.Note(port.At, "ports", string.Create(CultureInfo.InvariantCulture, $"'ports' is only for TCP; the program is reachable at {port.Number}/{port.Protocol} on its node without an entry, so keep other users of that port off the node"));
         }
 
         if (ports.Count == 0 && others.IsReached(service))
         {
-            service.Keys.Note(service.Key.At, "ports", $"'{service.Name}' was closed to other machines in compose, and the port on which it listens is open here; {ToClose}. Name it under 'ports', too");
+            service.Keys.Note(service.Key.At, "ports", $"'{service.Name}' was closed to other machines in compose, but its port is open in pryvd; {ToClose}. Also list the port under 'ports'");
         }
 
         service.Routes.Write(ports, _component);
@@ -160,17 +160,17 @@ internal sealed class ServiceComponent(Service service, Neighbours others, Proje
     {
         if (port.Number == PortOfSsh)
         {
-            service.Keys.Note(port.At, "ports", $"port {PortOfSsh} is that of the SSH server of most nodes, and the program cannot listen on it too; give it another port in its settings");
+            service.Keys.Note(port.At, "ports", $"most nodes use port {PortOfSsh} for their SSH server, so the program cannot listen on it; give it another port in its settings");
         }
 
         if (port.Published is { } outside && outside != port.Number)
         {
-            service.Keys.Note(port.At, "ports", $"the program listens on its node itself, so it is reached at port {port.Number}, not {outside}; if that must change, change it in the program's settings");
+            service.Keys.Note(port.At, "ports", $"the program listens directly on its node, so it is reached at port {port.Number}, not {outside}; to change that, change the port in the program's settings");
         }
 
         if (port.Published is null || port.IsLocal)
         {
-            service.Keys.Note(port.At, "ports", string.Create(CultureInfo.InvariantCulture, $"port {port.Number} of '{service.Name}' was closed to other machines in compose, and is open here; {ToClose}"));
+            service.Keys.Note(port.At, "ports", string.Create(CultureInfo.InvariantCulture, $"port {port.Number} of '{service.Name}' was closed to other machines in compose, but is open in pryvd; {ToClose}"));
         }
 
         if (others.AlsoOn(port.Number, service) is { } other)

@@ -7,7 +7,8 @@ internal static class ServiceData
 {
     private static readonly string[] Clocks = ["/etc/localtime", "/etc/timezone"];
 
-    /// <returns>What it gets of the machine itself and of file servers, by the names of container settings.</returns>
+    /// <summary>Writes the data folders of a service.</summary>
+    /// <returns>The container settings for host mounts, network shares and read-only folders, by name.</returns>
     public static IReadOnlyDictionary<string, IReadOnlyList<string>> Write(Service service, Neighbours others, ComponentText component, ComposeSurroundings around)
     {
         var folders = new List<string>();
@@ -21,8 +22,8 @@ internal static class ServiceData
 
             folders.Add(volume.Target);
             Note(service, volume, others.AlsoWith(volume, service) is { } other
-                ? $"'{other}' has the same folder in compose; here each has its own. Let them exchange files over the network, or keep these services in compose"
-                : "does not come along by itself; docs/import.md says how to bring the files of a volume along");
+                ? $"'{other}' shares this folder in compose; in pryvd each has its own. Let them exchange files over the network, or keep these services in compose"
+                : "the data is not copied automatically; docs/import.md explains how to copy the files of a volume");
         }
 
         if (folders.Count > 0)
@@ -31,7 +32,7 @@ internal static class ServiceData
         }
         else
         {
-            component.Comment("home: anywhere  # it has no volumes; if it keeps nothing, this lets it start elsewhere when its node is dead");
+            component.Comment("home: anywhere  # it has no volumes; if it stores no data, this lets it fail over when its node is dead");
         }
 
         return new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal)

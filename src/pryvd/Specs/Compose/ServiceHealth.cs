@@ -9,10 +9,9 @@ internal static class ServiceHealth
     private const string UsualTime = "30s";
     private const int ShortestMs = 100;
 
-    /// <param name="service">Has the check.</param>
-    /// <param name="word">Turns a word of a command into one of the component.</param>
-    /// <param name="component">Gets the check.</param>
-    /// <returns>Whether there is one.</returns>
+    /// <summary>Writes the service's health check.</summary>
+    /// <param name="word">Converts a command argument to component file syntax.</param>
+    /// <returns>Whether a check was written.</returns>
     public static bool Write(Service service, Func<string, string> word, ComponentText component)
     {
         var health = service.Keys.Sub("healthcheck");
@@ -40,7 +39,7 @@ internal static class ServiceHealth
         return true;
     }
 
-    /// <summary>Null for what engines have a default for.</summary>
+    /// <summary>Reads a duration. Returns null if the engine's default applies.</summary>
     private static string? Time(Section health, string key, int leastMs, int mostMs)
     {
         if (Amounts.IsZero(health.Text(key)))
@@ -51,13 +50,13 @@ internal static class ServiceHealth
         var time = health.Amount(key, text => Amounts.Within(text, leastMs, mostMs), "a time");
         if (time is not null && time != Amounts.Time(health.Text(key)!))
         {
-            health.Note(key, $"is {time} here, since a check takes from {leastMs} ms to {mostMs / SpecLimits.HourMs} hours");
+            health.Note(key, $"was changed to {time}, because it must be between {leastMs} ms and {mostMs / SpecLimits.HourMs} hours");
         }
 
         return time;
     }
 
-    /// <summary>Empty when only the image has one, null when there shall be none.</summary>
+    /// <summary>Returns the check command: empty if only the image defines one, and null if the check is disabled.</summary>
     private static IReadOnlyList<string>? Command(Section health)
     {
         var isText = health.Take("test") is YamlText;

@@ -3,19 +3,18 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Writes the part that a service becomes.</summary>
-/// <param name="service">It.</param>
-/// <param name="all">The services that become parts.</param>
-/// <param name="others">What they have to do with each other.</param>
-/// <param name="component">Gets the part.</param>
-/// <param name="around">What the compose file refers to.</param>
+/// <summary>Writes the part for one service.</summary>
+/// <param name="all">All services that become parts.</param>
+/// <param name="others">The relationships between the services.</param>
+/// <param name="component">The writer that receives the part.</param>
 internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, Neighbours others, ComponentText component, ComposeSurroundings around)
 {
     private readonly Section _deploy = service.Keys.Sub("deploy");
 
-    /// <param name="project">Its name.</param>
-    /// <param name="volumes">What its volumes become.</param>
-    /// <param name="address">Its fixed address; null for none.</param>
+    /// <summary>Writes the part.</summary>
+    /// <param name="project">The project name.</param>
+    /// <param name="volumes">The service's converted volumes.</param>
+    /// <param name="address">The service's fixed address, or null.</param>
     public void Write(string project, PartVolumes volumes, string? address)
     {
         var program = new ServiceProgram(service, component, around);
@@ -43,7 +42,7 @@ internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, N
         service.Keys.NoteRest();
     }
 
-    /// <summary>The network of a part: empty for the one that all share.</summary>
+    /// <summary>Returns the network of a part; empty for the shared network.</summary>
     public static string NetworkOf(Service service, IReadOnlyList<Service> all)
     {
         var mode = service.Keys.Text("network_mode") ?? "";
@@ -66,7 +65,7 @@ internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, N
             return;
         }
 
-        // Of a name that several have, compose gives an address at random.
+        // If several services have the same name, compose resolves it to one of them at random.
         var links = all.SelectMany(other => other.Keys.Texts("links")).Select(link => link.Split(':')).Where(link => link.Length > 1 && link[0] == service.Name).Select(link => link[1]);
         var names = service.HostNames.Concat(links).Distinct(StringComparer.Ordinal)
             .Where(name => SpecRules.IsComponentName(name) && !all.Any(other => other.Name == name) && !all.TakeWhile(other => other != service).Any(earlier => earlier.HostNames.Contains(name))).ToList();
@@ -103,7 +102,7 @@ internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, N
 
         foreach (var (name, _) in needed.Where(item => StageOf(item.Condition) == PartStage.Healthy && all.First(other => other.Name == item.Service).Keys.Sub("healthcheck").Take("test") is null))
         {
-            service.Keys.Note("depends_on", $"waits only until '{name}' runs, since a check that is part of its image is not known here; write it under 'checks' of that part");
+            service.Keys.Note("depends_on", $"waits only until '{name}' is running, because a health check defined in its image is not imported; write the check under 'checks' of that part");
         }
     }
 
@@ -123,7 +122,7 @@ internal sealed class ServicePart(Service service, IReadOnlyList<Service> all, N
         }
         else
         {
-            service.Keys.Note(service.Key.At, "scale", $"'{service.Name}' has {copies} containers in compose, and one here; a part has 1 to {SpecLimits.PartCount}");
+            service.Keys.Note(service.Key.At, "scale", $"'{service.Name}' has {copies} containers in compose, but gets one in pryvd; a part can have 1 to {SpecLimits.PartCount}");
         }
 
         _deploy.NoteRest("deploy.");

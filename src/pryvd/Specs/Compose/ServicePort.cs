@@ -5,10 +5,10 @@ using Pryvd.Model.Fields;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>A port on which a service listens.</summary>
-/// <param name="Name">Its name in the component file.</param>
-/// <param name="Number">The program's own port, which is a port of the node here.</param>
-/// <param name="Published">The port under which compose offers it outside; null when only other services reach it.</param>
-/// <param name="Address">The only address under which it is offered; empty for all.</param>
+/// <param name="Name">The port's name in the component file.</param>
+/// <param name="Number">The port that the program listens on, which in pryvd is a port of the node.</param>
+/// <param name="Published">The host port in compose; null if only other services can reach the port.</param>
+/// <param name="Address">The address on which the port is published; empty for all.</param>
 internal sealed record ServicePort(string Name, int Number, int? Published, string Address, Place At)
 {
     private const string Tcp = "tcp";
@@ -20,10 +20,10 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
     /// <summary>Whether the compose file gives its name.</summary>
     public bool IsNamed { get; private init; }
 
-    /// <summary>Whether compose takes any free number outside.</summary>
+    /// <summary>Whether compose publishes the port on any free host port.</summary>
     public bool IsAnywhere { get; private init; }
 
-    /// <summary>Whether only the machine itself reaches it.</summary>
+    /// <summary>Whether the port is published only on the loopback interface.</summary>
     public bool IsLocal => Address is "localhost" or "::1" || Address.StartsWith("127.", StringComparison.Ordinal);
 
     public static IReadOnlyList<ServicePort> Of(Section service, Texts texts) =>
@@ -32,11 +32,11 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
             .Concat(service.Items("expose").SelectMany(item => Short(service, texts.Of(item), item.At, isPublished: false)))
             .DistinctBy(port => (port.Number, port.Protocol, port.Published, port.Address))
 
-            // One too many is enough to be refused.
+            // One port over the limit is enough to trigger the validation error.
             .Take(SpecLimits.Ports + 1),
     ];
 
-    /// <summary>One that is known only because others use it.</summary>
+    /// <summary>Creates a port that is not declared, but that other services use.</summary>
     public static ServicePort Used(int number, Place at) => new(NameOf(number), number, null, "", at);
 
     private static IEnumerable<ServicePort> Described(Section port, YamlMap map)
@@ -46,7 +46,7 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
         return name is { Length: <= 32 } && char.IsAsciiLetter(name[0]) && name.All(c => char.IsAsciiLetterOrDigit(c) || c == '-') ? ports.Select(known => known with { Name = name, IsNamed = true }) : ports;
     }
 
-    /// <summary>[[ADDRESS:]PUBLISHED:]PORT[/PROTOCOL], where ports may be ranges.</summary>
+    /// <summary>Parses [[ADDRESS:]PUBLISHED:]PORT[/PROTOCOL], where ports may be ranges.</summary>
     private static IEnumerable<ServicePort> Short(Section service, string text, Place at, bool isPublished)
     {
         var (ports, protocol) = Last(text, '/') is ({ } before, var after) ? (before, after) : (text, Tcp);
@@ -61,28 +61,32 @@ internal sealed record ServicePort(string Name, int Number, int? Published, stri
         var outside = Range(published);
         if (numbers.Count == 0)
         {
-            service.Note(at, "ports", $"'{Model.Clip.To(own, 64)}' is no port, and was left out");
+            service.Note(at, "ports", $"'{Model.Clip.To(own, 64)}' is not a valid port, and was left out");
             return [];
         }
 
         if (numbers.Count > SpecLimits.Ports)
         {
-            service.Note(at, "ports", $"'{own}' are {numbers.Count} ports, and a component has at most {SpecLimits.Ports}; they were left out. Name those that others reach, or give the component the network of the node");
+            service.Note(at, "ports", $"'{own}' is {numbers.Count} ports, but a component can have at most {SpecLimits.Ports}; they were left out. List only the ports that clients use, or give the component the network of the node");
             return [];
         }
 
-        // Of several numbers for one port engines take the first that is free.
-        return Enumerable.Range(numbers.First, numbers.Count).Select((number, i) => new ServicePort(NameOf(number), number, !isPublished ? null : outside.Count > i ? outside.First + i : number, address.Trim('[', ']'), at)
+        // If one port has a range of host ports, engines use the first free one.
+        return Enumerable.Range(numbers.First, numbers.Count).Select((number, i) =>
         {
-            Protocol = protocol.ToLowerInvariant(),
-            IsAnywhere = isPublished && outside.Count <= i,
+            var hostPort = outside.Count > i ? outside.First + i : number;
+            return new ServicePort(NameOf(number), number, isPublished ? hostPort : null, address.Trim('[', ']'), at)
+            {
+                Protocol = protocol.ToLowerInvariant(),
+                IsAnywhere = isPublished && outside.Count <= i,
+            };
         });
     }
 
     private static (string? Before, string After) Last(string text, char separator) =>
         text.LastIndexOf(separator) is >= 0 and var at ? (text[..at], text[(at + 1)..]) : (null, text);
 
-    /// <summary>None when the text is neither a port nor a range of ports.</summary>
+    /// <summary>Parses a port or port range. The count is 0 if the text is invalid.</summary>
     private static (int First, int Count) Range(string text)
     {
         var ends = text.Split('-').Select(end => int.TryParse(end, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port is > 0 and <= 65_535 ? port : 0).ToList();

@@ -3,11 +3,12 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Writes what a component and a part say in the same way.</summary>
+/// <summary>Writes the settings of a service that are the same for components and parts.</summary>
 internal sealed class ServiceProgram(Service service, ComponentText component, ComposeSurroundings around)
 {
-    /// <param name="own">Name of an image that compose builds and the file does not name.</param>
-    /// <param name="toBuild">Says how it is built.</param>
+    /// <summary>Writes the image.</summary>
+    /// <param name="own">The name to use if compose builds the image and the file does not name it.</param>
+    /// <param name="toBuild">Adds a note on how to build the image.</param>
     public void Image(string own, Action toBuild)
     {
         var build = service.Keys.Take("build");
@@ -15,7 +16,7 @@ internal sealed class ServiceProgram(Service service, ComponentText component, C
         component.Add("image", image ?? own);
         if (service.Keys.Text("platform") is { } platform && around.Processor.Length > 0 && platform.Split('/').ElementAtOrDefault(1) is { } processor && processor != around.Processor)
         {
-            service.Keys.Note("platform", $"this machine has {around.Processor}; 'docker pull --platform {Model.Clip.To(platform, 64)} {image ?? own}' gets that image, and it runs on nodes with such a processor");
+            service.Keys.Note("platform", $"this machine is {around.Processor}; 'docker pull --platform {Model.Clip.To(platform, 64)} {image ?? own}' gets that image, which runs on nodes with that architecture");
         }
 
         if (image is not null && build is not null)
@@ -24,7 +25,7 @@ internal sealed class ServiceProgram(Service service, ComponentText component, C
         }
         else if (image is null && build is null)
         {
-            service.Keys.Note(service.Key.At, service.Name, $"there is no image; name one, or put one beside the component file as {service.Name}.tar");
+            service.Keys.Note(service.Key.At, service.Name, $"the service has no image; name one, or put one next to the component file as {service.Name}.tar");
         }
         else if (image is null)
         {
@@ -32,7 +33,10 @@ internal sealed class ServiceProgram(Service service, ComponentText component, C
         }
     }
 
-    /// <summary>Compose only shows that a container is unhealthy. A database that is stopped while it makes its files has lost them.</summary>
+    /// <summary>
+    /// Writes the restart policy. Unhealthy containers are not restarted, because compose only reports them, and a database that
+    /// is stopped while it creates its files would lose them.
+    /// </summary>
     public void Restart(ServiceRestart restart, Section deploy, bool hasCheck, string comment = "")
     {
         var policy = deploy.Sub("restart_policy");

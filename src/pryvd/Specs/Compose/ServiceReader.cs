@@ -2,7 +2,7 @@ using Pryvd.Model.Fields;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Reads of a service what other services must know too.</summary>
+/// <summary>Reads the settings of a service that other services need to know.</summary>
 internal static class ServiceReader
 {
     private const string Started = "service_started";
@@ -35,19 +35,19 @@ internal static class ServiceReader
         var text = given[0];
         if (ShellWords.Split(text) is not { } split)
         {
-            service.Note(key, "a quote is not closed; the words were split at spaces");
+            service.Note(key, "a quote is not closed; the arguments were split at spaces");
             return text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
         }
 
         if (split.Dropped.Length > 0)
         {
-            service.Note(key, $"compose starts no shell, and drops '{Model.Clip.To(Texts.ForComponent(split.Dropped), 64)}' as this does; if all of it shall run, write [sh, -c, '...']");
+            service.Note(key, $"compose does not use a shell and drops '{Model.Clip.To(Texts.ForComponent(split.Dropped), 64)}', so the import drops it too; to run the whole line, write [sh, -c, '...']");
         }
 
         return split.Words;
     }
 
-    /// <summary>Whoever names another service for its folders or its name starts after it, too.</summary>
+    /// <summary>Returns the dependencies, including those implied by 'links' and 'volumes_from'.</summary>
     private static IReadOnlyList<(string Service, string Condition)> DependsOn(Section service)
     {
         var said = service.Take("depends_on") is YamlMap map
@@ -59,12 +59,12 @@ internal static class ServiceReader
 
     private static bool IsOfContainer(string name) => name.StartsWith("container:", StringComparison.Ordinal);
 
-    /// <summary>Its own volumes, and those that it has from other services.</summary>
+    /// <summary>Returns the service's own volumes and those that it inherits from other services.</summary>
     private static IReadOnlyList<ServiceVolume> VolumesOf(string name, Section service, Texts texts, ComposeSurroundings around, ProjectFacts project, IReadOnlyList<string> seen)
     {
         var own = ServiceVolume.Of(service, texts, around, project.Volumes).Select(volume => seen.Count > 0 && volume is { Source.Length: 0, IsTemporary: false } ? volume with { Source = $"{name}:{volume.Target}" } : volume);
         var others = service.Texts("volumes_from").Select(text => (Text: text, Words: text.Split(':'))).ToList();
-        others.Where(other => IsOfContainer(other.Text)).ToList().ForEach(other => service.Note("volumes_from", $"'{Model.Clip.To(other.Text, 64)}' is no part of this project, so its folders are missing; name them under 'data'"));
+        others.Where(other => IsOfContainer(other.Text)).ToList().ForEach(other => service.Note("volumes_from", $"'{Model.Clip.To(other.Text, 64)}' is not part of this project, so its folders are missing; list them under 'data'"));
         var lent = others.Where(other => !IsOfContainer(other.Text) && !seen.Contains(other.Words[0], StringComparer.Ordinal) && project.Services.ContainsKey(other.Words[0]))
             .SelectMany(other => VolumesOf(other.Words[0], project.Services[other.Words[0]], texts, around, project, [.. seen, name]).Select(volume => other.Words.Contains("ro") ? volume with { IsReadOnly = true } : volume));
         return [.. lent.Concat(own).GroupBy(volume => volume.Target, StringComparer.Ordinal).Select(same => same.Last())];

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Turns limits, reservations and placement of a service into those of a component.</summary>
+/// <summary>Converts the limits, reservations and placement of a service to component settings.</summary>
 internal static partial class ServiceResources
 {
     private const int UsualPeriod = 100_000;
@@ -34,7 +34,7 @@ internal static partial class ServiceResources
 
     private static string? Cpu(Section from, string key) => from.Amount(key, Amounts.Cpu, "a number of cores");
 
-    /// <summary>So many microseconds of each period.</summary>
+    /// <summary>Converts a CPU quota, given in microseconds per period, to cores.</summary>
     private static string? Quota(Section keys)
     {
         var (quota, period) = (Number(keys, "cpu_quota"), Number(keys, "cpu_period"));
@@ -45,7 +45,7 @@ internal static partial class ServiceResources
 
     private static string? Memory(Section from, string key) => from.Amount(key, Amounts.Size, "a size");
 
-    /// <summary>-1 and 0 are no limit.</summary>
+    /// <summary>-1 and 0 mean no limit.</summary>
     private static string? Tasks(string? pids) => pids is "0" or "-1" ? null : pids;
 
     public static void Constraints(Section deploy, ComponentText component)
@@ -63,7 +63,7 @@ internal static partial class ServiceResources
 
         foreach (var (text, _) in known.Where(item => !item.Match.Success))
         {
-            placement.Note("constraints", $"'{Model.Clip.To(text, 64)}' has no counterpart; give nodes a tag with 'pryvd node tag', and ask for it under 'constraints'");
+            placement.Note("constraints", $"'{Model.Clip.To(text, 64)}' has no equivalent; tag the nodes with 'pryvd node tag', and require that tag under 'constraints'");
         }
 
         placement.NoteRest("deploy.placement.");

@@ -2,15 +2,18 @@ using System.Globalization;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>When compose starts a service again that has ended.</summary>
-/// <param name="IsOnce">Whether it stays ended after exit code 0.</param>
-/// <param name="Retries">How often it is started again in a row after a failure; null for without end.</param>
-/// <param name="IsSaid">Whether the file says so.</param>
+/// <summary>The restart policy of a compose service.</summary>
+/// <param name="IsOnce">Whether the service stays stopped after exiting with code 0.</param>
+/// <param name="Retries">Maximum number of consecutive restarts after failures; null for unlimited.</param>
+/// <param name="IsSaid">Whether the file sets the policy explicitly.</param>
 internal sealed record ServiceRestart(bool IsOnce, int? Retries, bool IsSaid)
 {
     private const int Most = 1_000;
 
-    /// <summary>Without a policy compose restarts nothing: of a server that is an oversight, of anything else it is meant.</summary>
+    /// <summary>
+    /// Reads the policy. Without one, compose never restarts a service. That is treated as an oversight for servers, and as
+    /// intended for other services.
+    /// </summary>
     public static ServiceRestart Of(Service service, Neighbours others)
     {
         var (policy, retries) = Policy(service.Keys);
@@ -23,7 +26,9 @@ internal sealed record ServiceRestart(bool IsOnce, int? Retries, bool IsSaid)
         };
     }
 
-    /// <summary>What is said under <c>deploy</c> comes first, as in compose. There a policy without a condition means always.</summary>
+    /// <summary>
+    /// The policy under <c>deploy</c> takes precedence, as in compose. If it has no condition, the service is always restarted.
+    /// </summary>
     private static (string Name, int? Retries) Policy(Section service)
     {
         var deploy = service.Sub("deploy").Sub("restart_policy");

@@ -4,11 +4,11 @@ using System.Text.RegularExpressions;
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
-/// What a service tells the reverse proxy of a compose file, in labels for Traefik or variables for nginx-proxy. Here a proxy finds instances by their routes, which are for everybody. What was
-/// less than that gets no route.
+/// The reverse proxy settings of a service, from Traefik labels or nginx-proxy variables. In pryvd a proxy finds instances
+/// through routes, which are open to all clients, so a service with restricted access gets no route.
 /// </summary>
-/// <param name="Hosts">Host names that lead to the service, perhaps with a path, as in <c>example.com/api</c>.</param>
-/// <param name="Port">Where the service takes their requests; null when that is not said.</param>
+/// <param name="Hosts">The host names routed to the service, optionally with a path, as in <c>example.com/api</c>.</param>
+/// <param name="Port">The port that receives the requests; null if not specified.</param>
 internal sealed partial record ServiceRoutes(IReadOnlyList<string> Hosts, int? Port)
 {
     private const int UsualPort = 80;
@@ -24,13 +24,14 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<string> Hosts, int? P
         var variables = environment.ToDictionary(variable => variable.Name, variable => variable.Value, StringComparer.Ordinal);
         var hosts = TraefikRoutes.Of(service, labels, project).Concat(OfVariables(service, environment, variables));
         var port = labels.Select(label => LabelOfPort().Match(label)).FirstOrDefault(match => match.Success)?.Groups[1].Value ?? variables.GetValueOrDefault("VIRTUAL_PORT");
+        int? defaultPort = variables.ContainsKey("VIRTUAL_HOST") ? UsualPort : null;
         return new ServiceRoutes(
             [.. hosts.Distinct()],
-            int.TryParse(port, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is > 0 and <= 65_535 ? number : variables.ContainsKey("VIRTUAL_HOST") ? UsualPort : null);
+            int.TryParse(port, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is > 0 and <= 65_535 ? number : defaultPort);
     }
 
-    /// <param name="ports">Of the service.</param>
-    /// <param name="component">Gets the routes.</param>
+    /// <summary>Writes the routes.</summary>
+    /// <param name="ports">The service's ports.</param>
     public void Write(IReadOnlyList<ServicePort> ports, ComponentText component)
     {
         if (Hosts.Count > 0 && (ports.FirstOrDefault(port => port.Number == Port) ?? ports.FirstOrDefault()) is { } target)
@@ -48,10 +49,20 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<string> Hosts, int? P
         }
 
         var path = (variables.GetValueOrDefault("VIRTUAL_PATH") ?? "").TrimEnd('/');
-        var reason = !Path().IsMatch(path) || variables.GetValueOrDefault("VIRTUAL_DEST") is { Length: > 0 } ? $"only requests for {Model.Clip.To(path, 64)}"
-            : variables.GetValueOrDefault("NETWORK_ACCESS") == "internal" ? "only requests from the inside"
-            : names.All(name => Host().IsMatch(name)) ? ""
-            : "host names of a pattern";
+        var reason = "";
+        if (!Path().IsMatch(path) || variables.GetValueOrDefault("VIRTUAL_DEST") is { Length: > 0 })
+        {
+            reason = $"only requests for {Model.Clip.To(path, 64)}";
+        }
+        else if (variables.GetValueOrDefault("NETWORK_ACCESS") == "internal")
+        {
+            reason = "only requests from internal networks";
+        }
+        else if (!names.All(name => Host().IsMatch(name)))
+        {
+            reason = "requests for a host name pattern";
+        }
+
         if (reason.Length > 0)
         {
             service.Note(environment.First(variable => variable.Name == "VIRTUAL_HOST"), Withheld(reason));
@@ -61,9 +72,9 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<string> Hosts, int? P
         return names.Select(name => name.ToLowerInvariant() + path);
     }
 
-    /// <summary>What a person is told of a service that gets no route.</summary>
-    /// <param name="reason">What it got in compose.</param>
-    public static string Withheld(string reason) => $"it got {reason} in compose, and a route leads everybody there; it has none here. Let the proxy or the program tell them apart, or add 'routes' if that is meant";
+    /// <summary>Returns the note for a service that gets no route.</summary>
+    /// <param name="reason">The traffic that the service received in compose.</param>
+    public static string Withheld(string reason) => $"it received {reason} in compose, but a route would let all clients in, so none was created. Enforce the restriction in the proxy or the program, or add 'routes' if open access is intended";
 
     [GeneratedRegex(@"^[A-Za-z0-9][A-Za-z0-9.-]*\z", RegexOptions.CultureInvariant)]
     private static partial Regex Host();

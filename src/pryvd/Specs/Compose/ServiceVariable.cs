@@ -2,13 +2,16 @@ using Pryvd.Model.Fields;
 
 namespace Pryvd.Specs.Compose;
 
-/// <param name="Name">Of the variable.</param>
-/// <param name="Value">As the program sees it.</param>
-/// <param name="File">Where it is set; null for the compose file.</param>
-/// <param name="Line">There.</param>
+/// <summary>An environment variable of a service.</summary>
+/// <param name="Value">The value as the program sees it.</param>
+/// <param name="File">The file that sets the variable; null for the compose file.</param>
+/// <param name="Line">The line in that file.</param>
 internal sealed record ServiceVariable(string Name, string Value, string? File, int Line)
 {
-    /// <summary>All variables of a service: those of its files, then its own, which win. One without a value takes that of the caller, and is left out if there is none.</summary>
+    /// <summary>
+    /// Returns all variables of a service: those from its env files, overridden by its own. A variable without a value takes the
+    /// caller's value, and is omitted if there is none.
+    /// </summary>
     public static IReadOnlyList<ServiceVariable> Of(Section service, Texts texts, ComposeSurroundings around)
     {
         var own = Own(service, texts).ToList();
@@ -29,7 +32,7 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
         return variables;
     }
 
-    /// <summary>The files that a service has its variables from.</summary>
+    /// <summary>Returns the env files of a service.</summary>
     public static IEnumerable<(Place At, Section? Described, string Path)> FilesOf(Section service, Texts texts) =>
         service.Items("env_file").Select(item => (item.At, Described: item is YamlMap map ? service.Of(map) : null, Item: item))
             .Select(item => (item.At, item.Described, Path: texts.PathOf(item.Described?.Text("path") ?? texts.Of(item.Item), item.At))).DistinctBy(file => file.Path);
@@ -43,12 +46,12 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
             _ => [],
         };
 
-        // A later compose file can take a value away: DEBUG after DEBUG=1.
+        // A later compose file can remove a value: DEBUG after DEBUG=1.
         return pairs.GroupBy(pair => pair.Name, StringComparer.Ordinal).Select(same => same.Last()).Select(pair => pair.Value is { } value ? new ServiceVariable(pair.Name, texts.Seal(pair.Name, value), pair.At.File, pair.At.Line) : Told(service, texts, pair.Name, texts.ShownOf(pair.Name, pair.At), pair.At.File, pair.At.Line))
             .OfType<ServiceVariable>();
     }
 
-    /// <summary>A variable with a value that is not in the compose file.</summary>
+    /// <summary>Creates a variable whose value comes from outside the compose file, and adds notes for its secrets.</summary>
     private static ServiceVariable? Told(Section service, Texts texts, string name, string? value, string? file, int line)
     {
         if (value is null)
@@ -64,7 +67,10 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
     private static (string Name, string? Value, Place At) Split(string pair, Place at) =>
         pair.IndexOf('=', StringComparison.Ordinal) is >= 0 and var sign ? (pair[..sign], pair[(sign + 1)..], at) : (pair, null, at);
 
-    /// <summary>A file may name what the caller has, then the service's own variables, then those of files before it.</summary>
+    /// <summary>
+    /// Reads the env files. They may reference, in order of precedence, the caller's variables, the service's own, and those of
+    /// earlier files.
+    /// </summary>
     private static IEnumerable<ServiceVariable> OfFiles(Section service, Texts texts, ComposeSurroundings around, IReadOnlyList<ServiceVariable> own)
     {
         var before = new Dictionary<string, string?>(StringComparer.Ordinal);
@@ -74,7 +80,7 @@ internal sealed record ServiceVariable(string Name, string Value, string? File, 
             {
                 if (described?.Text("required") != "false")
                 {
-                    service.Note(at, "env_file", $"{Model.Clip.To(path, 128)} cannot be read, and its variables are missing here; put it there, and import again");
+                    service.Note(at, "env_file", $"{Model.Clip.To(path, 128)} cannot be read, so its variables are missing; put it at that path, and import again");
                 }
 
                 continue;

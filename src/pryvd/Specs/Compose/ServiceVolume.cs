@@ -2,45 +2,48 @@ using Pryvd.Model.Fields;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>A folder or file that a container gets.</summary>
-/// <param name="Source">Name of a volume, or a path of the machine; empty for a volume without a name.</param>
-/// <param name="Target">Its path in the container, without a slash at its end.</param>
-/// <param name="IsPath">Whether the source is a path of the machine.</param>
-/// <param name="IsReadOnly">Whether the container only reads it.</param>
+/// <summary>A folder or file that is mounted into a container.</summary>
+/// <param name="Source">A volume name or a host path; empty for an anonymous volume.</param>
+/// <param name="Target">The path in the container, without a trailing slash.</param>
+/// <param name="IsPath">Whether the source is a host path.</param>
 internal sealed record ServiceVolume(string Source, string Target, bool IsPath, bool IsReadOnly, Place At)
 {
     private const string Temporary = "tmpfs";
 
-    /// <summary>No machine has longer ones.</summary>
+    /// <summary>No operating system supports longer paths.</summary>
     private const int LongestPaths = 4_096;
 
     private static readonly string[] Propagations = ["rshared", "shared", "rslave", "slave"];
 
-    /// <summary>Whether it is a single file. Where the path does not exist here, its name tells.</summary>
+    /// <summary>
+    /// Whether the volume is a single file. If the path does not exist on this machine, this is guessed from its name.
+    /// </summary>
     public bool IsFile { get; private init; }
 
-    /// <summary>Whether it is a folder in memory.</summary>
+    /// <summary>Whether the volume is an in-memory file system.</summary>
     public bool IsTemporary { get; private init; }
 
-    /// <summary>Of a folder in memory, such as size=64m; empty for none.</summary>
+    /// <summary>The tmpfs options, such as size=64m; empty for none.</summary>
     public string Options { get; private init; } = "";
 
-    /// <summary>How it sees what the machine mounts there later, such as rslave; empty for not at all.</summary>
+    /// <summary>The mount propagation mode, such as rslave; empty for none.</summary>
     public string Propagation { get; private init; } = "";
 
-    /// <summary>Which folder of the volume it is; empty for the volume itself.</summary>
+    /// <summary>The subfolder of the volume that is mounted; empty for the whole volume.</summary>
     public string Subpath { get; private init; } = "";
 
-    /// <summary>What the engine mounts for it, written as in fstab; empty for nothing.</summary>
+    /// <summary>The network share that the engine mounts, in fstab syntax; empty for none.</summary>
     public string Share { get; init; } = "";
 
-    /// <summary>Whether the volume was there before the project, with what it holds.</summary>
+    /// <summary>Whether the volume and its data exist independently of the project.</summary>
     public bool IsExternal { get; init; }
 
-    /// <summary>A file, or files for reading, which belong to the program and not to its data.</summary>
+    /// <summary>
+    /// Whether this is a single host file or a read-only host folder, which counts as configuration rather than data.
+    /// </summary>
     public bool IsConfiguration => IsPath && (IsReadOnly || IsFile);
 
-    /// <summary>All volumes of a service. Of several with one place in the container the last wins.</summary>
+    /// <summary>Returns all volumes of a service. For the same container path, the last one wins.</summary>
     public static IReadOnlyList<ServiceVolume> Of(Section service, Texts texts, ComposeSurroundings around, NamedVolumes named) =>
     [
         .. service.Items("volumes").Select(item => item is YamlMap map ? Described(service.Of(map), map, texts) : Short(texts.Of(item), item.At, texts)).OfType<ServiceVolume>()
@@ -51,7 +54,7 @@ internal sealed record ServiceVolume(string Source, string Target, bool IsPath, 
             .GroupBy(volume => volume.Target, StringComparer.Ordinal).Select(same => same.Last()),
     ];
 
-    /// <summary>Folders such as conf.d have one, too.</summary>
+    /// <summary>Whether the name has a file extension. The ".d" of folders such as conf.d does not count.</summary>
     private static bool HasEnding(string path) => path[(path.LastIndexOf('/') + 1)..].TrimStart('.') is var name && name.Contains('.', StringComparison.Ordinal) && !name.EndsWith(".d", StringComparison.Ordinal);
 
     private static ServiceVolume? Described(Section volume, YamlMap map, Texts texts)
@@ -59,7 +62,7 @@ internal sealed record ServiceVolume(string Source, string Target, bool IsPath, 
         var (type, target) = (volume.Text("type"), volume.Text("target") ?? "/");
         if (type is not (null or "volume" or "bind" or Temporary))
         {
-            volume.Note(map.At, "volumes", $"volumes of type {Model.Clip.To(type, 32)} are not mounted; put what is in them into the image");
+            volume.Note(map.At, "volumes", $"volumes of type {Model.Clip.To(type, 32)} are not mounted; put their content into the image");
             return null;
         }
 
@@ -75,12 +78,19 @@ internal sealed record ServiceVolume(string Source, string Target, bool IsPath, 
         };
     }
 
-    /// <summary>[SOURCE:]TARGET[:OPTIONS]. The source may be a path of Windows, with a colon in it, or empty where its variable is not set.</summary>
+    /// <summary>
+    /// Parses [SOURCE:]TARGET[:OPTIONS]. The source may be a Windows path with a colon, or empty if its variable is not set.
+    /// </summary>
     private static ServiceVolume Short(string text, Place at, Texts texts)
     {
         var isWindows = text is [>= 'A' and <= 'Z' or >= 'a' and <= 'z', ':', '\\' or '/', ..];
         var parts = (isWindows ? text[2..] : text).Split(':');
-        var source = parts.Length == 1 ? "" : isWindows ? text[..2] + parts[0] : parts[0];
+        var source = "";
+        if (parts.Length > 1)
+        {
+            source = isWindows ? text[..2] + parts[0] : parts[0];
+        }
+
         var isPath = parts.Length > 1 && (source is ['.' or '/' or '~', ..] || isWindows);
         var options = parts.Length > 2 ? parts[2].Split(',') : [];
         return new ServiceVolume(isPath ? texts.PathOf(source, at) : source, ProjectPath.Clean((parts.Length == 1 ? parts[0] : parts[1]) is { Length: > 0 } target ? target : "/"), isPath, options.Contains("ro"), at)

@@ -1,22 +1,26 @@
 namespace Pryvd.Specs.Compose;
 
-/// <summary>What the texts of a file may name: variables, and paths from a folder on.</summary>
-/// <param name="Folder">Where its paths begin, from the folder of the project on; empty for that one.</param>
-/// <param name="ValueOf">Of a variable; null when it is not set.</param>
-/// <param name="ShownOf">What an instance gets for a variable, which is no secret.</param>
+/// <summary>The variables and the base folder that apply to the values of one compose file.</summary>
+/// <param name="Folder">The base of relative paths, itself relative to the project folder; empty for the project folder.</param>
+/// <param name="ValueOf">Returns a variable's value, or null if it is not set.</param>
+/// <param name="ShownOf">Returns the value that an instance gets for a variable, with secrets replaced.</param>
 internal sealed record TextSource(string Folder, Func<string, string?> ValueOf, Func<string, string?> ShownOf)
 {
-    /// <summary>A path as the project has it.</summary>
+    /// <summary>Converts a path to be relative to the project folder.</summary>
     public string Resolve(string path) => Folder.Length == 0 || path.Length == 0 || path[0] is '/' or '~' || path.Contains(':', StringComparison.Ordinal) ? path : Join(Folder, path);
 
-    /// <summary>Without detours. What lies in the project's folder begins with ./ if one of the two does.</summary>
+    /// <summary>
+    /// Joins and normalizes two paths. A result within the project folder keeps a leading ./ if the input has one.
+    /// </summary>
     public static string Join(string folder, string path) => folder.Length == 0 ? path : ProjectPath.Clean($"{folder}/{path}");
 }
 
-/// <summary>Paths as texts: nobody looks at the disk.</summary>
+/// <summary>Path operations on strings, without accessing the disk.</summary>
 internal static class ProjectPath
 {
-    /// <summary>./a/../b/ is ./b, and a//b is a/b. What leads out of the folder begins with ../</summary>
+    /// <summary>
+    /// Normalizes a path: ./a/../b/ becomes ./b, and a//b becomes a/b. A path that leaves the folder starts with ../
+    /// </summary>
     public static string Clean(string path)
     {
         var kept = new List<string>();
@@ -33,10 +37,21 @@ internal static class ProjectPath
         }
 
         var rest = string.Join('/', kept);
-        return path.StartsWith('/') ? $"/{rest}" : path[0] != '.' || rest.StartsWith("..", StringComparison.Ordinal) ? rest.Length == 0 ? "." : rest : rest.Length == 0 ? "." : $"./{rest}";
+        if (path.StartsWith('/'))
+        {
+            return $"/{rest}";
+        }
+
+        var keepsDot = path[0] == '.' && !rest.StartsWith("..", StringComparison.Ordinal);
+        if (rest.Length == 0)
+        {
+            return ".";
+        }
+
+        return keepsDot ? $"./{rest}" : rest;
     }
 
-    /// <summary>The folders that a path is in, the nearest first.</summary>
+    /// <summary>Returns the folders that contain a path, nearest first.</summary>
     public static IEnumerable<string> Above(string path)
     {
         for (var end = path.LastIndexOf('/'); end > 0; end = path.LastIndexOf('/', end - 1))

@@ -5,18 +5,21 @@ using Pryvd.Model.Fields;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>The texts of a compose file with its variables filled in: from the caller's environment, then from the file <c>.env</c>.</summary>
+/// <summary>
+/// Interpolates the variables in a compose file, taking values first from the caller's environment and then from the <c>.env</c>
+/// file.
+/// </summary>
 internal sealed partial class Texts
 {
     public const string DefaultFile = ".env";
 
     private const string ProjectVariable = "COMPOSE_PROJECT_NAME";
 
-    // Characters that no text has. They enclose the name of a variable that the cluster fills in.
+    // Private-use characters that do not occur in normal text. They enclose the name of a variable that the cluster substitutes.
     private const char Open = '\ue000';
     private const char Close = '\ue001';
 
-    /// <summary>A pattern for what <see cref="Variable"/> writes.</summary>
+    /// <summary>A regular expression that matches the placeholders created by <see cref="Variable"/>.</summary>
     public const string AnyVariable = "\ue000[^\ue001]*\ue001";
 
     private readonly Func<string, string?> _outside;
@@ -28,9 +31,8 @@ internal sealed partial class Texts
     private readonly Notes _notes;
     private readonly bool _tellsEach;
 
-    /// <param name="around">Has the variables.</param>
-    /// <param name="notes">Take what is to be said.</param>
-    /// <param name="tellsEach">Whether somebody is told of each secret how it is set.</param>
+    /// <summary>Creates the interpolator.</summary>
+    /// <param name="tellsEach">Whether to add a note for each secret on how to set it.</param>
     public Texts(ComposeSurroundings around, Notes notes, bool tellsEach = true)
     {
         _tellsEach = tellsEach;
@@ -42,31 +44,35 @@ internal sealed partial class Texts
         Main = Within(new TextSource("", name => _outside(name) ?? OfProject(name), name => ShownOutside(name) ?? OfProject(name)), "", files.Length > 0 ? files : [DefaultFile]);
     }
 
-    /// <summary>What the first file of a project may name, and those that change it.</summary>
+    /// <summary>The context of the project's main file and its override files.</summary>
     public TextSource Main { get; }
 
     public string File => _notes.File;
 
-    /// <summary>Name of the project, which is a variable, too; empty while it is not known.</summary>
+    /// <summary>The project name, which is also available as a variable; empty until it is known.</summary>
     public string Project { get; set; } = "";
 
-    /// <summary>What stands in a command so that it sets a variable for the component alone, where the cluster would look first.</summary>
+    /// <summary>
+    /// The command-line option that scopes a variable to this component, which is where the cluster looks first.
+    /// </summary>
     public string Scope => Project.Length > 0 ? $"--scope component/{Project} " : "";
 
-    /// <summary>Variables that texts name and that have neither a value nor a default.</summary>
+    /// <summary>Referenced variables that have neither a value nor a default.</summary>
     public IReadOnlyCollection<string> Unset => _unset;
 
-    /// <summary>Null when the variable is not set.</summary>
+    /// <summary>Returns null if the variable is not set.</summary>
     public string? ValueOf(string name) => Main.ValueOf(name);
 
-    /// <summary>What an instance gets for a variable; null when it is not set.</summary>
-    /// <param name="at">Where it is named.</param>
+    /// <summary>Returns the value that an instance gets for a variable, or null if it is not set.</summary>
+    /// <param name="at">Where the variable is referenced.</param>
     public string? ShownOf(string name, Place at) => SourceAt(at).ShownOf(name);
 
-    /// <summary>Says what the texts of a file may name.</summary>
+    /// <summary>Registers the context of a file.</summary>
     public void Add(string file, TextSource source) => _sources[file] = source;
 
-    /// <summary>The same with another folder, and with variables of files where the other one has none.</summary>
+    /// <summary>
+    /// Derives a context with another base folder, and with env files that supply the variables that the outer context lacks.
+    /// </summary>
     public TextSource Within(TextSource outer, string folder, IReadOnlyList<string> files)
     {
         if (files.Count == 0)
@@ -85,19 +91,19 @@ internal sealed partial class Texts
         return new TextSource(folder, name => outer.ValueOf(name) ?? values.GetValueOrDefault(name), name => outer.ShownOf(name) ?? shown.GetValueOrDefault(name));
     }
 
-    /// <summary>A path as it is from the first file on.</summary>
-    /// <param name="at">Where it stands.</param>
+    /// <summary>Converts a path to be relative to the main compose file.</summary>
+    /// <param name="at">Where the path is written.</param>
     public string PathOf(string path, Place at) => SourceAt(at).Resolve(path);
 
     private TextSource SourceAt(Place at) => at.File is { } file ? _sources.GetValueOrDefault(file, Main) : Main;
 
     private string? OfProject(string name) => name == ProjectVariable && Project.Length > 0 ? Project : null;
 
-    /// <summary>What an instance gets for a variable of a file: a secret does not come into its component.</summary>
+    /// <summary>Returns the value that an instance gets for a variable from an env file, with secrets replaced.</summary>
     public string Seal(EnvFile.Variable variable, string file) =>
         _sealed.Seal(variable.Name, variable.Value!, variable.IsVerbatim ? $"sed -n s/^{variable.Name}=//p {file}" : null);
 
-    /// <summary>The same for a variable whose value stands in the compose file.</summary>
+    /// <summary>Returns the value that an instance gets for a variable set in the compose file, with secrets replaced.</summary>
     public string Seal(string name, string value) => _sealed.Seal(name, value, null);
 
     /// <inheritdoc cref="SealedValues.KeyOf"/>
@@ -110,7 +116,10 @@ internal sealed partial class Texts
         return _sealed.Awaited(name);
     }
 
-    /// <summary>Takes note of the secrets of all services, which may stand in other texts, too. Those with a name of their own come first, so that it stands for them everywhere.</summary>
+    /// <summary>
+    /// Collects the secrets of all services in advance, because they may also appear in other values. Variables named like
+    /// secrets come first, so that their names are used everywhere.
+    /// </summary>
     public void Learn(IEnumerable<(string Name, Section Settings)> services)
     {
         var found = new List<(string Name, Action Seal)>();
@@ -131,7 +140,7 @@ internal sealed partial class Texts
         _ => [],
     };
 
-    /// <summary>Nobody is told yet of variables without a value.</summary>
+    /// <summary>Interpolates a value with secrets replaced, without adding notes about unset variables.</summary>
     private string Shown(YamlNode? node) => Fill(node, node is null ? Main.ShownOf : SourceAt(node.At).ShownOf, (_, name) => Variable(ClusterVariables.Prefix + name));
 
     /// <inheritdoc cref="SealedValues.Tell"/>
@@ -146,13 +155,16 @@ internal sealed partial class Texts
     /// <inheritdoc cref="SealedValues.In"/>
     public IReadOnlyDictionary<string, string> SecretsIn(string component) => _sealed.In(component);
 
-    /// <summary>The text of one value; empty for anything else, and where a variable has no value.</summary>
+    /// <summary>Interpolates a scalar. Returns empty for other nodes. Unset variables become empty.</summary>
     public string Of(YamlNode? node) => Fill(node, node is null ? ValueOf : SourceAt(node.At).ValueOf, Empty);
 
-    /// <summary>The same with <see cref="Variable"/> for each variable.</summary>
+    /// <summary>Returns the text of a scalar with a <see cref="Variable"/> placeholder for each variable.</summary>
     public string Unfilled(YamlNode? node) => Fill(node, Variable, (_, name) => Variable(name));
 
-    /// <summary>The same for what an instance gets. The cluster fills in variables that must have a value and have none here, and in a component file all that have none.</summary>
+    /// <summary>
+    /// Interpolates a value for an instance. Unset required variables become cluster variables. When a component file is written
+    /// instead of applied, all unset variables do.
+    /// </summary>
     public string ForInstance(YamlNode? node)
     {
         var filled = Fill(node, node is null ? Main.ShownOf : SourceAt(node.At).ShownOf, _around.IsApplied ? Empty : OfCluster, OfCluster);
@@ -163,12 +175,14 @@ internal sealed partial class Texts
         string OfCluster(YamlText text, string name)
         {
             var key = Awaited(name);
-            _notes.Add(text.At, name, $"has no value; give it one with 'pryvd var set {Scope}{key}=VALUE' (a password with --secret {key}=@FILE), or set it in the file .env and import again");
+            _notes.Add(text.At, name, $"has no value; set it with 'pryvd var set {Scope}{key}=VALUE' (for a password, use --secret {key}=@FILE), or set it in the file .env and import again");
             return Variable(ClusterVariables.Prefix + key);
         }
     }
 
-    /// <summary>The same for a text in which secrets may stand among others, such as a word of a command.</summary>
+    /// <summary>
+    /// Like <see cref="ForInstance"/>, but also replaces secrets embedded in the text, as in a command argument.
+    /// </summary>
     public string Among(YamlNode? node)
     {
         var filled = Within(ForInstance(node));
@@ -176,43 +190,50 @@ internal sealed partial class Texts
         return filled;
     }
 
-    /// <summary>The same for a text that is no part of a command or environment, such as a label. Variables without a value are empty there.</summary>
+    /// <summary>
+    /// Interpolates a value outside commands and the environment, such as a label, with secrets replaced. Unset variables become
+    /// empty.
+    /// </summary>
     public string Kept(YamlNode node)
     {
         Of(node);
         return _sealed.Hidden(Fill(node, SourceAt(node.At).ShownOf, (_, _) => ""));
     }
 
-    /// <summary>A word of a command that stands behind another one, such as --password.</summary>
+    /// <summary>Replaces a command argument with a cluster variable if it follows a secret option such as --password.</summary>
     public string Behind(string option, string word) => _sealed.Behind(option, word);
 
-    /// <summary>A text of the project without the secrets in it.</summary>
+    /// <summary>Replaces the secrets in a text of the project with cluster variables.</summary>
     public string Within(string text) => _sealed.Within(text);
 
-    /// <summary>What stands in a text for a variable of the instance or the cluster until <see cref="ForComponent"/>.</summary>
+    /// <summary>
+    /// Returns the placeholder for an instance or cluster variable. <see cref="ForComponent"/> later converts it to component
+    /// file syntax.
+    /// </summary>
     public static string Variable(string name) => $"{Open}{name}{Close}";
 
-    /// <summary>Whether a text is one of these and nothing else.</summary>
+    /// <summary>Whether the text is exactly one variable placeholder.</summary>
     public static bool IsVariable(string text) => text.StartsWith(Open) && text.IndexOf(Close, StringComparison.Ordinal) == text.Length - 1;
 
     public static bool HasVariable(string text) => text.Contains(Open);
 
-    /// <summary>The variables that stand in a text, each once.</summary>
+    /// <summary>Returns the distinct names of the placeholders in a text.</summary>
     public static IReadOnlyList<string> NamesIn(string text) => [.. Regex.Matches(text, AnyVariable, RegexOptions.CultureInvariant).Select(found => found.Value[1..^1]).Distinct(StringComparer.Ordinal)];
 
-    /// <summary>A text that means the same in a component file, where <c>${NAME}</c> is a variable.</summary>
+    /// <summary>Converts a text to component file syntax, where <c>${NAME}</c> is a variable.</summary>
     public static string ForComponent(string text)
     {
-        // Behind the last variable a brace may stay open. Before it, the variable would close it.
+        // An unclosed brace is harmless after the last variable. Before it, the variable's own brace would close it, so it must
+        // be escaped.
         var end = text.LastIndexOf(Close) + 1;
         return (Placeholders.Escape(text[..end] + "}")[..^1] + Placeholders.Escape(text[end..])).Replace($"{Open}", "${", StringComparison.Ordinal).Replace(Close, '}');
     }
 
-    /// <summary>A Liquid template that gives the text, with the variables of the cluster in it.</summary>
+    /// <summary>Converts a text with cluster variable placeholders to a Liquid template.</summary>
     public static string ForTemplate(string text) =>
         Braces().Replace(text, """{{ "{" }}""").Replace($"{Open}{ClusterVariables.Prefix}", "{{ var[\"", StringComparison.Ordinal).Replace($"{Close}", "\"] }}", StringComparison.Ordinal);
 
-    // Those that begin something in a template.
+    // Matches the braces that would start a Liquid tag or expression.
     [GeneratedRegex(@"\{(?=[{%\ue000])", RegexOptions.CultureInvariant)]
     private static partial Regex Braces();
 
@@ -224,7 +245,7 @@ internal sealed partial class Texts
     private string Empty(YamlText text, string name)
     {
         _unset.Add(name);
-        _notes.Add(text.At, name, "has no value and is empty here, as in compose; set it in the file .env beside the compose file if it needs one, and repeat this command");
+        _notes.Add(text.At, name, "has no value and is left empty, as in compose; if it needs one, set it in the file .env next to the compose file, and run this command again");
         return "";
     }
 

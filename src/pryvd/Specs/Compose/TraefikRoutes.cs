@@ -2,10 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Specs.Compose;
 
-/// <summary>Host names, and paths below them, that labels for Traefik give to a service for everybody.</summary>
+/// <summary>Finds the host names and paths under which Traefik labels expose a service to all clients.</summary>
 internal static partial class TraefikRoutes
 {
-    // These change requests or count them. All others may keep somebody out.
+    // These middlewares only modify or count requests. Any other may restrict access.
     private static readonly string[] Open = ["buffering", "circuitbreaker", "compress", "contenttype", "errors", "headers", "inflightreq", "ratelimit", "redirectregex", "redirectscheme", "retry"];
 
     public static IReadOnlyList<string> Of(Section service, IReadOnlyList<string> labels, ProjectFacts project)
@@ -23,11 +23,11 @@ internal static partial class TraefikRoutes
 
         if (enabled == "false" || (enabled is null && !project.IsOpenByDefault))
         {
-            service.Note("labels", $"{string.Join(", ", routers.SelectMany(router => HostsOf(router.Rule)).Distinct())}: Traefik does not serve this service ('traefik.enable'), so it has no route here");
+            service.Note("labels", $"{string.Join(", ", routers.SelectMany(router => HostsOf(router.Rule)).Distinct())}: Traefik does not serve this service ('traefik.enable'), so no route was created");
             return [];
         }
 
-        // A host name that is protected for one way in must not be open by another.
+        // A host name that one router protects must not be exposed through another.
         var withheld = routers.Where(router => router.Reason.Length > 0).ToList();
         foreach (var (rule, reason) in withheld)
         {
@@ -38,23 +38,34 @@ internal static partial class TraefikRoutes
         var routes = routers.SelectMany(router => HostsOf(router.Rule).Where(host => !kept.Contains(host)).SelectMany(host => PathsOf(router.Rule).Select(path => host.ToLowerInvariant() + path))).ToList();
         foreach (var route in routes.Where(route => route.Contains('/', StringComparison.Ordinal)))
         {
-            service.Note("labels", $"{route}: leads to this path and all below it; Traefik's PathPrefix also takes {route}-1 and whatever else begins so");
+            service.Note("labels", $"{route}: the route matches this path and its subpaths; Traefik's PathPrefix also matches {route}-1 and any other path with that prefix");
         }
 
         return routes;
     }
 
-    /// <summary>What the service gets less than all requests for its host names; empty when it gets all.</summary>
+    /// <summary>Describes how a router restricts the requests for its host names; empty if it passes all of them.</summary>
     private static string ReasonOf(Dictionary<string, string> router, ProjectFacts project)
     {
         var rule = router.GetValueOrDefault("rule", "");
         var guards = Names(router, "middlewares").Where(name => !Open.Contains(project.Middlewares.GetValueOrDefault(name.Replace("@docker", "", StringComparison.Ordinal), ""), StringComparer.Ordinal)).ToList();
         var doors = Names(router, "entrypoints").Where(name => !PublicDoor().IsMatch(name)).ToList();
-        return !WholeHosts().IsMatch(rule) && !Paths().IsMatch(rule) ? $"only what the rule {Model.Clip.To(rule, 128)} lets through"
-            : guards.Count > 0 ? $"only what '{string.Join("', '", guards)}' let through"
-            : doors.Count > 0 ? $"only requests by '{string.Join("', '", doors)}'"
-            : router.ContainsKey("tls.options") ? "only clients that its 'tls.options' let in"
-            : "";
+        if (!WholeHosts().IsMatch(rule) && !Paths().IsMatch(rule))
+        {
+            return $"only requests matching the rule {Model.Clip.To(rule, 128)}";
+        }
+
+        if (guards.Count > 0)
+        {
+            return $"only requests allowed by '{string.Join("', '", guards)}'";
+        }
+
+        if (doors.Count > 0)
+        {
+            return $"only requests through '{string.Join("', '", doors)}'";
+        }
+
+        return router.ContainsKey("tls.options") ? "only clients allowed by its 'tls.options'" : "";
     }
 
     private static string[] Names(Dictionary<string, string> router, string what) =>
@@ -62,7 +73,7 @@ internal static partial class TraefikRoutes
 
     private static List<string> HostsOf(string rule) => [.. Hosts().Matches(rule).SelectMany(hosts => Quoted().Matches(hosts.Value)).Select(name => name.Groups[1].Value)];
 
-    /// <summary>The paths to which a rule is bound; one that is empty for all of them.</summary>
+    /// <summary>Returns the paths to which a rule is limited, or a single empty path if it matches all paths.</summary>
     private static IEnumerable<string> PathsOf(string rule) => Paths().Match(rule) is { Success: true } match ? match.Groups["path"].Captures.Select(path => path.Value.TrimEnd('/')) : [""];
 
     [GeneratedRegex(@"^traefik\.enable=(\w+)", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase)]
@@ -71,11 +82,11 @@ internal static partial class TraefikRoutes
     [GeneratedRegex(@"\.http\.routers\.(?<name>[^.=]+)\.(?<what>rule|middlewares|entrypoints|tls\.options)=(?<value>.*)\z", RegexOptions.CultureInvariant | RegexOptions.IgnoreCase | RegexOptions.Singleline)]
     private static partial Regex Router();
 
-    // Host(`a.example`) || Host(`b.example`, `c.example`)
+    // Matches rules such as Host(`a.example`) || Host(`b.example`, `c.example`).
     [GeneratedRegex(@"^[\s(]*Host\([^()]*\)[\s)]*(?:\|\|[\s(]*Host\([^()]*\)[\s)]*)*\z", RegexOptions.CultureInvariant)]
     private static partial Regex WholeHosts();
 
-    // Host(`a.example`) && PathPrefix(`/api`), or several of them in brackets
+    // Matches rules such as Host(`a.example`) && PathPrefix(`/api`), also with several hosts or paths in parentheses.
     [GeneratedRegex(
         @"^\s*(?:Host\([^()]*\)|\(\s*Host\([^()]*\)(?:\s*\|\|\s*Host\([^()]*\))*\s*\))\s*&&[\s(]*PathPrefix\(\s*[`'""](?<path>(?:/[A-Za-z0-9._~-]+)*/?)[`'""]\s*\)(?:\s*\|\|\s*PathPrefix\(\s*[`'""](?<path>(?:/[A-Za-z0-9._~-]+)*/?)[`'""]\s*\))*[\s)]*\z",
         RegexOptions.CultureInvariant)]

@@ -2,16 +2,19 @@ using System.Text;
 
 namespace Pryvd.Specs.Crontabs;
 
-/// <summary>A line of a crontab that runs something.</summary>
-/// <param name="Times">Five fields, or a word such as <c>@daily</c>.</param>
-/// <param name="Command">All that follows, which may begin with a user.</param>
-/// <param name="Line">Counts from 1.</param>
-/// <param name="Variables">Those that stand above it.</param>
+/// <summary>A crontab line that runs a command.</summary>
+/// <param name="Times">The five time fields, or a keyword such as <c>@daily</c>.</param>
+/// <param name="Command">The rest of the line, which may start with a user name.</param>
+/// <param name="Line">1-based line number.</param>
+/// <param name="Variables">The variables defined above this line.</param>
 internal sealed record CronEntry(string Times, string Command, int Line, IReadOnlyDictionary<string, string> Variables)
 {
     public const string Reboot = "@reboot";
 
-    /// <summary>The command line, and the text that the program reads: what follows the first <c>%</c>, where each further one ends a line.</summary>
+    /// <summary>
+    /// Splits a command into the command line and its standard input. The input follows the first <c>%</c>, and each further
+    /// <c>%</c> is a newline.
+    /// </summary>
     public static (string Line, string? Input) Parts(string command)
     {
         var parts = new List<StringBuilder> { new() };
@@ -31,7 +34,7 @@ internal sealed record CronEntry(string Times, string Command, int Line, IReadOn
         return (parts[0].ToString(), parts.Count == 1 ? null : string.Join('\n', parts.Skip(1)));
     }
 
-    /// <summary>The first word of the command, which is a user in the machine's own crontabs, and the rest.</summary>
+    /// <summary>Splits the command into its first word, which is the user in system crontabs, and the rest.</summary>
     public (string First, string Others) Split()
     {
         var end = Command.IndexOfAny([' ', '\t']);

@@ -4,14 +4,17 @@ using Pryvd.Specs.Units;
 
 namespace Pryvd.Specs.Crontabs;
 
-/// <summary>Names the components of a crontab, each differently. Two crontabs may run the same program, so what comes from a file of its own begins with the name of that, and a service of the same package has another name.</summary>
-/// <param name="file">Its name; empty for the crontab of a person, and for the one that all packages share.</param>
-/// <param name="otherwise">For a line that names no program.</param>
+/// <summary>
+/// Generates unique names for the components of a crontab. Names from a package's crontab start with its file name, because two
+/// crontabs may run the same program, and they differ from the name of the package's service.
+/// </summary>
+/// <param name="file">The crontab's file name; empty for a user crontab and for /etc/crontab.</param>
+/// <param name="otherwise">The name for a line in which no program is recognized.</param>
 internal sealed partial class CronNames(string file, string otherwise)
 {
     private const int Longest = 50;
 
-    // What only starts something else, or decides whether it starts.
+    // Commands that only start another program, or decide whether it starts.
     private static readonly HashSet<string> Starters = new(StringComparer.Ordinal)
     {
         "sh", "bash", "dash", "zsh", "env", "exec", "nice", "ionice", "chrt", "flock", "timeout", "sudo", "su", "nohup", "setsid", "test", "[", "[[", "]", "]]", "if", "then", "command", "cd", "chronic", "run-parts", "sleep", "time",
@@ -20,12 +23,21 @@ internal sealed partial class CronNames(string file, string otherwise)
 
     private readonly HashSet<string> _known = new(StringComparer.Ordinal);
 
-    /// <param name="command">What the line runs.</param>
-    /// <param name="isOnly">Whether the file has no other line.</param>
+    /// <summary>Returns an unused component name for a command.</summary>
+    /// <param name="isOnly">Whether this is the file's only entry.</param>
     public string Of(string command, bool isOnly)
     {
         var (own, program) = (Clean(file), ProgramOf(command));
-        var name = own.Length == 0 ? program.Length > 0 ? program : otherwise : isOnly || program.Length == 0 || program == own ? $"{own}-cron" : $"{own}-{program}";
+        string name;
+        if (own.Length == 0)
+        {
+            name = program.Length > 0 ? program : otherwise;
+        }
+        else
+        {
+            name = isOnly || program.Length == 0 || program == own ? $"{own}-cron" : $"{own}-{program}";
+        }
+
         name = name[..Math.Min(name.Length, Longest)];
         return Enumerable.Range(1, _known.Count + 1).Select(i => i == 1 ? name : string.Create(CultureInfo.InvariantCulture, $"{name}-{i}")).First(_known.Add);
     }

@@ -3,13 +3,13 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Specs.Crontabs;
 
-/// <summary>Reads the text of a crontab.</summary>
+/// <summary>Parses crontabs.</summary>
 internal static partial class CronText
 {
-    /// <summary>Whether a text is a crontab: apart from comments and variables, it begins with times and a command.</summary>
+    /// <summary>Whether the first line that is not a comment or a variable is a crontab entry.</summary>
     public static bool IsOne(string text) => Lines(text).FirstOrDefault(line => line.Length > 0 && line[0] != '#' && !Variable().IsMatch(line)) is { } first && Entry().IsMatch(first);
 
-    /// <summary>The lines that run something, and the numbers of those that cannot be read.</summary>
+    /// <summary>Returns the entries, and the numbers of the lines that cannot be parsed.</summary>
     public static (IReadOnlyList<CronEntry> Entries, IReadOnlyList<int> Unknown) Read(string text)
     {
         var (entries, unknown, variables, number) = (new List<CronEntry>(), new List<int>(), new Dictionary<string, string>(StringComparer.Ordinal), 0);

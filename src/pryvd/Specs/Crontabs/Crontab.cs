@@ -5,25 +5,25 @@ using Pryvd.Specs.Units;
 
 namespace Pryvd.Specs.Crontabs;
 
-/// <summary>Turns a crontab into component files, one for each line that runs something.</summary>
+/// <summary>Converts a crontab to component files, one per entry.</summary>
 public static partial class Crontab
 {
     private const string Shell = "SHELL";
     private const string Mail = "MAILTO";
     private const string Zone = "CRON_TZ";
 
-    /// <summary>Packages have their crontabs there.</summary>
+    /// <summary>The folder in which packages install their crontabs.</summary>
     private const string Packages = "/cron.d/";
 
-    /// <summary>What cron itself reads of the variables.</summary>
+    /// <summary>The variables that cron itself interprets.</summary>
     private static readonly string[] OfCron = [Shell, Mail, Zone, "MAILFROM", "CONTENT_TYPE", "CONTENT_TRANSFER_ENCODING", "RANDOM_DELAY"];
 
-    /// <summary>Whether a text is a crontab.</summary>
     public static bool IsOne(string text) => CronText.IsOne(text);
 
-    /// <param name="file">Its path, for notes.</param>
-    /// <param name="text">Its text: a person's crontab, or one of the machine, where each line names a user.</param>
-    /// <param name="around">Has the users and the time zone of the machine.</param>
+    /// <summary>Imports a crontab.</summary>
+    /// <param name="file">The file path, used in notes.</param>
+    /// <param name="text">A user crontab, or a system crontab in which each line names a user.</param>
+    /// <param name="around">Provides the machine's users and time zone.</param>
     public static ImportedComponents Import(string file, string text, ComposeSurroundings around)
     {
         var (entries, unknown) = CronText.Read(text);
@@ -38,10 +38,10 @@ public static partial class Crontab
         var (notes, names) = (new Notes(file, _ => null), new CronNames(path.Contains(Packages, StringComparison.Ordinal) ? Paths.Last(path) : "", hasUsers ? "crontab" : $"{owner}-crontab"));
         if (!hasUsers && entries.Count > 0 && entries.All(entry => accounts.Find(entry.Split().First) is not null))
         {
-            notes.Add(new ImportNote(file, entries[0].Line, entries[0].Split().First, "is the program of this line, as in the crontab of a person; if it is a user, import the file in its place, /etc/crontab or below /etc/cron.d"));
+            notes.Add(new ImportNote(file, entries[0].Line, entries[0].Split().First, "is treated as the program of this line, as in a user crontab; if it is a user name, import the file from its system location, /etc/crontab or /etc/cron.d"));
         }
 
-        unknown.ToList().ForEach(line => notes.Add(new ImportNote(file, line, "line", "is no variable and has no times that cron knows; it is left out")));
+        unknown.ToList().ForEach(line => notes.Add(new ImportNote(file, line, "line", "is neither a variable nor a valid cron entry, and was skipped")));
         return new ImportedComponents([.. entries.Select(entry => Component(entry))], notes.All(), null);
 
         ImportedComponent Component(CronEntry entry)
@@ -51,7 +51,7 @@ public static partial class Crontab
             var yaml = Write(name, entry, command, user, accounts.Find(user)?.Home, around, advice => notes.Add(new ImportNote(file, entry.Line, name, advice)));
             if (entry.Variables.GetValueOrDefault(Mail) is { Length: > 0 } address)
             {
-                notes.Add(new ImportNote(file, entry.Line, Mail, $"output is not sent to {Model.Clip.To(address, 64)}; 'pryvd logs' shows it, and 'pryvd status' names what failed"));
+                notes.Add(new ImportNote(file, entry.Line, Mail, $"output is not mailed to {Model.Clip.To(address, 64)}; 'pryvd logs' shows it, and 'pryvd status' lists failed runs"));
             }
 
             notes.Add(new ImportNote(file, entry.Line, "line", "delete it from the crontab when you apply the component, or it runs twice"));
@@ -60,10 +60,10 @@ public static partial class Crontab
         }
     }
 
-    /// <summary>In the machine's own crontabs a user stands before each command.</summary>
+    /// <summary>Whether the file is a system crontab, which names a user before each command.</summary>
     private static bool HasUsers(string path) => path.EndsWith("/etc/crontab", StringComparison.Ordinal) || path.Contains(Packages, StringComparison.Ordinal);
 
-    /// <summary>A person's crontab is called like its owner, or comes from <c>crontab -l</c>.</summary>
+    /// <summary>A user crontab is named after its owner, or else comes from the current user's <c>crontab -l</c>.</summary>
     private static string OwnerOf(string path, ComposeSurroundings around) =>
         path.Contains("/cron/", StringComparison.Ordinal) ? Paths.Last(path) : around.Variable("USER") ?? around.Variable("LOGNAME") ?? Accounts.Root;
 
@@ -85,7 +85,7 @@ public static partial class Crontab
         {
             component.Add("run", "each_boot");
             component.Group("restart", () => component.Add("retries", 0));
-            note("@reboot: it also runs once when it is applied; leave 'run' and 'retries' out for a program that runs all the time");
+            note("@reboot: it also runs once when it is applied; for a long-running program, remove 'run' and 'retries'");
             return;
         }
 
@@ -108,7 +108,10 @@ public static partial class Crontab
         component.Group("environment", () => variables.OrderBy(variable => variable.Key, StringComparer.Ordinal).ToList().ForEach(variable => component.Add(variable.Key, Texts.ForComponent(variable.Value))));
     }
 
-    /// <summary>Cron starts everything in the user's own folder, and leaves alone what a line starts in the background. Here that would end with the line.</summary>
+    /// <summary>
+    /// Wraps a command to behave as under cron: it starts in the user's home directory, and the script waits for background
+    /// processes, which pryvd would otherwise stop when the command exits.
+    /// </summary>
     private static string Script(string command)
     {
         var (line, input) = CronEntry.Parts(command);

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>Turns the times of timers into the five fields of cron.</summary>
+/// <summary>Converts systemd calendar expressions to the five fields of cron.</summary>
 internal static partial class CalendarTime
 {
     private const int Weekday = 4;
@@ -16,8 +16,8 @@ internal static partial class CalendarTime
 
     private static readonly string[] Days = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 
-    /// <summary>Null for a time that cron cannot say. The zone is empty where the text has none.</summary>
-    /// <param name="text">Such as <c>Mon..Fri *-*-* 03:00 Europe/Paris</c>.</param>
+    /// <summary>Converts an expression. Returns null if cron cannot express it. The zone is empty if the text has none.</summary>
+    /// <param name="text">For example <c>Mon..Fri *-*-* 03:00 Europe/Paris</c>.</param>
     public static (string At, string Zone)? Read(string text)
     {
         var words = text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries).ToList();
@@ -36,7 +36,7 @@ internal static partial class CalendarTime
             ? ($"{minute} {hour} {day} {month} {weekday}", zone) : null;
     }
 
-    /// <summary>The times of a pause between runs, where such times are the same each day. Null for others.</summary>
+    /// <summary>Converts an interval to a cron schedule. Returns null unless the runs fall on the same times every day.</summary>
     public static string? Every(string pause) => UnitAmounts.Time(pause) switch
     {
         "24h" => Words["daily"],
@@ -48,14 +48,22 @@ internal static partial class CalendarTime
         _ => null,
     };
 
-    /// <summary>Several times as one, where they differ in one field alone.</summary>
+    /// <summary>Merges schedules that differ in at most one field. Returns null if that is not possible.</summary>
     public static string? Joined(IReadOnlyList<string> times)
     {
         var fields = times.Select(time => time.Split(' ')).ToList();
         var different = Enumerable.Range(0, Weekday + 1).Where(i => fields.Select(field => field[i]).Distinct().Count() > 1).ToList();
-        return different.Count == 0 ? times[0]
-            : different is [var only] && fields.TrueForAll(field => field[only] != "*") ? string.Join(' ', fields[0].Select((field, i) => i == only ? string.Join(',', fields.Select(other => other[i]).Distinct()) : field))
-            : null;
+        if (different.Count == 0)
+        {
+            return times[0];
+        }
+
+        if (different is [var only] && fields.TrueForAll(field => field[only] != "*"))
+        {
+            return string.Join(' ', fields[0].Select((field, i) => i == only ? string.Join(',', fields.Select(other => other[i]).Distinct()) : field));
+        }
+
+        return null;
     }
 
     private static bool Divides(string text, int whole) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var part) && part > 0 && whole % part == 0;
@@ -66,7 +74,7 @@ internal static partial class CalendarTime
         return days.Exists(range => range.Count > 2 || range.Contains(0)) ? null : string.Join(',', days.Select(range => string.Join('-', range)));
     }
 
-    /// <summary>From 1 for Monday; 0 for what is no day.</summary>
+    /// <summary>Returns 1 for Monday through 7 for Sunday, or 0 if the text is not a weekday.</summary>
     private static int NumberOf(string day) => day.Length >= 3 ? Array.IndexOf(Days, day[..3].ToLowerInvariant()) + 1 : 0;
 
     private static (string Day, string Month)? DateOf(string date) => date.Split('-') switch
@@ -84,7 +92,7 @@ internal static partial class CalendarTime
 
     private static (string, string)? Both(string? one, string? two) => one is null || two is null ? null : (one, two);
 
-    /// <summary><c>0/15</c> is <c>*/15</c>, and <c>1..5</c> is <c>1-5</c>.</summary>
+    /// <summary>Converts one field: <c>0/15</c> becomes <c>*/15</c>, and <c>1..5</c> becomes <c>1-5</c>.</summary>
     private static string? Field(string text, int last)
     {
         var parts = text.Split(',').Select(part => FieldPart().Match(part)).ToList();
@@ -95,10 +103,22 @@ internal static partial class CalendarTime
     {
         var (from, to, step) = (Number(part.Groups["from"]), Number(part.Groups["to"]), Number(part.Groups["step"]));
         var first = last is 31 or 12 ? 1 : 0;
-        return from is null ? step is null ? "*" : $"*/{step}"
-            : to is not null ? $"{from}-{to}{(step is null ? "" : $"/{step}")}"
-            : step is null ? $"{from}"
-            : from == first ? $"*/{step}" : $"{from}-{last}/{step}";
+        if (from is null)
+        {
+            return step is null ? "*" : $"*/{step}";
+        }
+
+        if (to is not null)
+        {
+            return step is null ? $"{from}-{to}" : $"{from}-{to}/{step}";
+        }
+
+        if (step is null)
+        {
+            return $"{from}";
+        }
+
+        return from == first ? $"*/{step}" : $"{from}-{last}/{step}";
     }
 
     private static int? Number(Group group) => group.Success ? int.Parse(group.Value, NumberStyles.None, CultureInfo.InvariantCulture) : null;

@@ -4,12 +4,15 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>What units can ask of the machine that runs them.</summary>
+/// <summary>Information about the machine that systemd units can reference.</summary>
 internal static class MachineFacts
 {
     private const string Release = "/etc/os-release";
 
-    /// <summary>What a letter behind % stands for; null for another letter. What the machine does not say is empty.</summary>
+    /// <summary>
+    /// Returns the value of a % specifier, or null if it is not a machine specifier. Values that the machine does not provide are
+    /// empty.
+    /// </summary>
     public static string? Of(char letter, ComposeSurroundings around) => letter switch
     {
         'a' => RuntimeInformation.OSArchitecture switch { Architecture.X64 => "x86-64", Architecture.X86 => "x86", var other => other.ToString().ToLowerInvariant() },
@@ -26,10 +29,10 @@ internal static class MachineFacts
         _ => null,
     };
 
-    /// <summary>Whether another start of the machine may change it.</summary>
+    /// <summary>Whether the specifier's value may change after a reboot.</summary>
     public static bool IsOfOneStart(char letter) => letter is 'b' or 'v';
 
-    /// <summary>The highest limit of open files; null when that is not known.</summary>
+    /// <summary>Returns the kernel's upper limit on open files, or null if it is unknown.</summary>
     public static long? MostFiles(ComposeSurroundings around) => long.TryParse(Line("/proc/sys/fs/nr_open", around), NumberStyles.None, CultureInfo.InvariantCulture, out var most) ? most : null;
 
     public static string HostName(ComposeSurroundings around) => Line("/proc/sys/kernel/hostname", around) is { Length: > 0 } name ? name : Line("/etc/hostname", around);

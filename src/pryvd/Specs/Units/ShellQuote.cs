@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>Writes a word so that a shell takes it as it is.</summary>
+/// <summary>Quotes an argument so that a shell takes it literally.</summary>
 internal static partial class ShellQuote
 {
     public static string Of(string word) => Plain().IsMatch(word) ? word : $"'{word.Replace("'", "'\\''", StringComparison.Ordinal)}'";

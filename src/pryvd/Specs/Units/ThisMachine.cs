@@ -4,13 +4,16 @@ using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>What runs on one machine finds its programs and files there, and the cluster knows nothing of them. So it stays there until somebody says otherwise.</summary>
+/// <summary>
+/// Pins an imported component to the machine that it comes from. Its programs and files are on that machine and unknown to the
+/// cluster, so it stays there until the user removes the constraint.
+/// </summary>
 internal static class ThisMachine
 {
     private const string Settings = "/etc/pryvd/pryvd.yaml";
 
-    /// <summary>Keeps a component on the machine from which it comes.</summary>
-    /// <param name="note">Takes what is to be said where the machine has no name.</param>
+    /// <summary>Writes the constraint.</summary>
+    /// <param name="note">Receives a note if the machine's name is unknown.</param>
     public static void Write(ComponentText component, ComposeSurroundings around, Action<string> note)
     {
         if (NodeName(around) is { Length: > 0 } name)
@@ -19,11 +22,11 @@ internal static class ThisMachine
         }
         else
         {
-            note("may run on any node, and its programs and files may be on this machine alone; 'constraints: [{ tag: node, is: NAME }]' keeps it there");
+            note("can be placed on any node, but its programs and files may exist only on this machine; 'constraints: [{ tag: node, is: NAME }]' keeps it here");
         }
     }
 
-    /// <summary>As the daemon gets it: from its settings, else from the name of the host.</summary>
+    /// <summary>Determines the node name as the daemon does: from its settings, or else from the host name.</summary>
     public static string NodeName(ComposeSurroundings around) =>
         YamlTreeReader.Read(Settings, around.File(Settings) ?? "").Documents.OfType<YamlMap>().Select(settings => settings.Text("name")).FirstOrDefault(name => name.Length > 0)
         ?? MachineFacts.HostName(around).ToLowerInvariant().Split('.')[0];

@@ -5,24 +5,24 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>Amounts of units, written as component files have them. Null when the text is none.</summary>
+/// <summary>Converts quantities from systemd syntax to component file syntax. The methods return null for invalid text.</summary>
 internal static partial class UnitAmounts
 {
     private const int HoursOfDay = 24;
 
-    /// <summary>A time such as <c>1h 30min</c>, <c>2 days</c> or <c>90</c>, which is seconds.</summary>
+    /// <summary>Converts a duration such as <c>1h 30min</c>, <c>2 days</c> or <c>90</c> (seconds).</summary>
     public static string? Time(string text)
     {
         var parts = Part().Matches(text);
         return parts.Count == 0 || parts.Sum(part => part.Length) != text.Length ? null : Amounts.Time(string.Concat(parts.Select(Short)));
     }
 
-    /// <summary>Whether one time of a component file is at most another one.</summary>
+    /// <summary>Compares two durations in component file syntax.</summary>
     public static bool IsWithin(string time, string most) => Quantities.TryMilliseconds(time, out var ms) && Quantities.TryMilliseconds(most, out var mostMs) && ms <= mostMs;
 
     public static string? Pause(string text) => Time(text) is { } time ? Amounts.Pause(time) : null;
 
-    /// <summary>A part of all processors, such as <c>150%</c>, in cores.</summary>
+    /// <summary>Converts a CPU quota such as <c>150%</c> to cores.</summary>
     public static string? Cpu(string text) =>
         text.EndsWith('%') && decimal.TryParse(text[..^1], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var percent) ? Amounts.Cpu((percent / 100).ToString("0.####", CultureInfo.InvariantCulture)) : null;
 

@@ -4,38 +4,38 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>Writes the component that a unit becomes.</summary>
-/// <param name="unit">Its settings.</param>
-/// <param name="manager">Runs it.</param>
-/// <param name="timer">Says when it runs; null for what runs all the time.</param>
-/// <param name="around">The machine from which it comes.</param>
+/// <summary>Writes the component file for a systemd unit.</summary>
+/// <param name="unit">The unit's settings.</param>
+/// <param name="manager">The systemd instance that runs the unit.</param>
+/// <param name="timer">The unit's timer; null if it has none.</param>
+/// <param name="around">The machine that the unit comes from.</param>
 internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manager, UnitTimer? timer, ComposeSurroundings around)
 {
     private const string UsualGrace = "90s";
 
-    /// <summary>The longest that a component can have.</summary>
+    /// <summary>The longest stop grace period that a component can have.</summary>
     private const string LongestGrace = "1h";
 
     private readonly ComponentText _component = new();
 
     private bool IsJob => unit.Text("Type") == "oneshot" || timer is not null;
 
-    /// <param name="variables">Its variables.</param>
-    /// <param name="user">The one that it runs as.</param>
+    /// <summary>Returns the component file.</summary>
+    /// <param name="user">The user that the unit runs as.</param>
     public string Write(UnitVariables variables, UnitUser user)
     {
         _component.Add("component", unit.Name.Component);
         var isScheduled = timer?.Write(_component) ?? false;
         if (user.NeedsInstance && (timer is null || isScheduled))
         {
-            _component.Add("count", 0, "nobody knows yet which user it runs as");
+            _component.Add("count", 0, "the user to run it as is not known yet");
         }
 
         _component.Add("driver", "systemd");
         _component.Add("command", [.. new UnitScript(unit, IsJob, variables).Command(user.Name).Select(Texts.ForComponent)]);
         if (variables.Own.Count > 0)
         {
-            _component.Group("environment", () => variables.Own.ToList().ForEach(variable => _component.Add(variable.Key, Texts.ForComponent(variable.Value), variables.IsSplit(variable.Key) ? "its words stand in 'command', too" : "")));
+            _component.Group("environment", () => variables.Own.ToList().ForEach(variable => _component.Add(variable.Key, Texts.ForComponent(variable.Value), variables.IsSplit(variable.Key) ? "its value is also written out in 'command'" : "")));
         }
 
         new UnitRest(unit, manager, IsJob, user.Group, around).Write(_component);
@@ -55,26 +55,35 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
     private void Restart(bool isScheduled)
     {
         var (policy, delay) = (unit.Text("Restart") ?? "no", unit.Amount(UnitAmounts.Pause, "RestartSec"));
-        var retries = IsJob && !isScheduled && policy == "no" ? "0" : isScheduled && policy != "no" ? unit.Text("StartLimitBurst") ?? "5" : null;
+        string? retries = null;
+        if (IsJob && !isScheduled && policy == "no")
+        {
+            retries = "0";
+        }
+        else if (isScheduled && policy != "no")
+        {
+            retries = unit.Text("StartLimitBurst") ?? "5";
+        }
+
         if (IsJob && !isScheduled)
         {
-            // What is installed starts with the machine, or when it goes to sleep or down.
+            // An installed unit starts either at boot, or at suspend or shutdown.
             var installed = unit.Of("WantedBy", "RequiredBy", "UpheldBy");
             var isAtBoot = timer is null && installed.SelectMany(unit.Words).Any(target => !OtherTimes().IsMatch(target));
             if (timer is null && !isAtBoot && installed.Count > 0)
             {
-                unit.Note(installed[0], "starts it when the machine sleeps, wakes up or goes down, and the cluster does not; it runs once when it is applied");
+                unit.Note(installed[0], "starts it when the machine sleeps, wakes up or shuts down, which pryvd does not do; it runs once when it is applied");
             }
 
             _component.Add("run", isAtBoot ? "each_boot" : "once");
             if (isAtBoot && (unit.Text("DefaultDependencies") is { } depends && !unit.IsTrue("DefaultDependencies")))
             {
-                unit.Note("DefaultDependencies", $"'{depends}' lets it run early in the start of the machine; here it runs when pryvd does, with the network up and other services started");
+                unit.Note("DefaultDependencies", $"'{depends}' lets it run early during boot; as a component it runs once pryvd has started, with the network up and other services started");
             }
         }
         else if (!IsJob && policy != "always")
         {
-            unit.Note(unit.Text("Restart") is null ? "ExecStart" : "Restart", $"systemd {(policy == "no" ? "does not start it again when it ends" : "leaves it ended after some ends")}, and the cluster always starts it again; 'run: once' leaves it ended after exit code 0");
+            unit.Note(unit.Text("Restart") is null ? "ExecStart" : "Restart", $"systemd {(policy == "no" ? "does not restart it when it exits" : "does not restart it after some exits")}, but pryvd always restarts it; 'run: once' leaves it stopped after exit code 0");
         }
 
         if ((retries ?? delay) is not null)
@@ -101,13 +110,13 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
         }
     }
 
-    /// <summary>Root has them all.</summary>
+    /// <summary>Capabilities are not written for root, which has all of them.</summary>
     private void Rights(string? user)
     {
         var names = unit.Of("AmbientCapabilities").SelectMany(unit.Words).Select(Capabilities.Name).ToList();
         if (names.Exists(name => !Capabilities.All.Contains(name)))
         {
-            unit.Note("AmbientCapabilities", "is not understood; name what the program may do under 'capabilities'");
+            unit.Note("AmbientCapabilities", "could not be parsed; list the program's capabilities under 'capabilities'");
         }
         else if (user is not null && names.Count > 0)
         {
@@ -115,7 +124,7 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
         }
     }
 
-    /// <summary>systemd waits longer than pryvd before it kills, so the time is always written.</summary>
+    /// <summary>The grace period is always written, because systemd's default is longer than pryvd's.</summary>
     private void Stop()
     {
         var signal = unit.Text("KillSignal") is { } given ? UnitSignals.Name(given) : null;
@@ -135,7 +144,7 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
         });
     }
 
-    /// <summary>For systemd, 0 is no limit.</summary>
+    /// <summary>In systemd, 0 means no limit.</summary>
     private string Grace()
     {
         var given = unit.Of("TimeoutStopSec", "TimeoutSec");
@@ -150,7 +159,7 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
             return time;
         }
 
-        unit.Note(given[^1], $"it may take {(time == "0s" ? "as long as it wants" : time)} to stop with systemd, and is killed after {LongestGrace} here");
+        unit.Note(given[^1], $"systemd gives it {(time == "0s" ? "unlimited time" : time)} to stop; pryvd kills it after {LongestGrace}");
         return LongestGrace;
     }
 
@@ -158,18 +167,21 @@ internal sealed partial class UnitComponent(UnitSettings unit, UnitManager manag
     {
         if (unit.Name.IsTemplate)
         {
-            unit.Note(user.NeedsInstance ? "User" : "ExecStart", $"the unit stands for several; 'pryvd component import {unit.Name.Template("NAME")}' makes the component of one{(user.NeedsInstance ? ", which also says its user" : ". Here 'count' says how many, and what was the name after the @ is the number of each, from 0")}");
+            unit.Note(user.NeedsInstance ? "User" : "ExecStart", $"the unit is a template; 'pryvd component import {unit.Name.Template("NAME")}' creates the component for one of its instances{(user.NeedsInstance ? ", which also determines the user" : ". In this component, 'count' sets the number of instances, and the instance number (from 0) replaces the name after the @")}");
         }
     }
 
-    /// <summary>Services of the machine that it waits for. All that belongs to a start of the machine is there when pryvd is.</summary>
+    /// <summary>
+    /// Adds a note about the services that the unit requires. Basic system services are skipped, because they are up before pryvd
+    /// starts.
+    /// </summary>
     private void NoteNeeds()
     {
         var needed = unit.Of("Requires", "BindsTo", "Requisite");
         var others = needed.SelectMany(unit.Words).Where(other => other.EndsWith(".service", StringComparison.Ordinal) && !OfMachine().IsMatch(other)).Distinct().ToList();
         if (others.Count > 0)
         {
-            unit.Note(needed.First(setting => unit.Words(setting).Contains(others[0])), $"does not wait for {string.Join(", ", others)}; it is started again if it fails without that, and 'constraints' keep it on nodes that have it");
+            unit.Note(needed.First(setting => unit.Words(setting).Contains(others[0])), $"does not wait for {string.Join(", ", others)}; it is restarted if it fails without them, and 'constraints' can keep it on nodes that have them");
         }
 
         if (needed.FirstOrDefault(setting => setting.Value.Contains(".socket", StringComparison.Ordinal)) is { } socket)

@@ -3,18 +3,20 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>The variables of a unit: its own, then those of its files, which win. Secrets of files do not come into the component.</summary>
-/// <param name="file">What is imported, for notes.</param>
-/// <param name="secrets">Those that are known.</param>
-/// <param name="around">Has the files.</param>
+/// <summary>
+/// Reads the environment of a unit: its own variables, overridden by those from its environment files. Secrets in those files are
+/// kept out of the component.
+/// </summary>
+/// <param name="file">The imported file, used in notes.</param>
+/// <param name="secrets">Collects the secrets that are found.</param>
+/// <param name="around">Provides the files.</param>
 internal sealed class UnitEnvironment(string file, SealedValues secrets, ComposeSurroundings around)
 {
     private static readonly (string Key, char Folder, string Variable)[] Folders =
         [("RuntimeDirectory", 't', "RUNTIME_DIRECTORY"), ("StateDirectory", 'S', "STATE_DIRECTORY"), ("CacheDirectory", 'C', "CACHE_DIRECTORY"), ("LogsDirectory", 'L', "LOGS_DIRECTORY"), ("ConfigurationDirectory", 'E', "CONFIGURATION_DIRECTORY")];
 
-    /// <param name="unit">Its settings.</param>
-    /// <param name="manager">Runs it.</param>
-    /// <param name="user">The one that it runs as; null when nothing is known of it.</param>
+    /// <summary>Reads the variables of a unit.</summary>
+    /// <param name="user">The user that the unit runs as; null if unknown.</param>
     public UnitVariables Of(UnitSettings unit, UnitManager manager, Account? user)
     {
         var own = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -69,18 +71,18 @@ internal sealed class UnitEnvironment(string file, SealedValues secrets, Compose
         }
         else
         {
-            unit.Note(setting, $"'{Model.Clip.To(sign < 0 ? word : word[..sign], 64)}' is no assignment, so systemd leaves it out, and the component does, too");
+            unit.Note(setting, $"'{Model.Clip.To(sign < 0 ? word : word[..sign], 64)}' is not a valid assignment; systemd ignores it, and so does the import");
         }
     }
 
-    /// <summary>The path may be a pattern that fits several files.</summary>
+    /// <summary>Adds the variables of an EnvironmentFile setting. The path may be a pattern that matches several files.</summary>
     private void Add(UnitSettings unit, UnitSetting setting, Dictionary<string, string> own)
     {
         var path = unit.Filled(setting, setting.Value).TrimStart('-');
         var texts = (path.AsSpan().IndexOfAny("*?[") < 0 ? [path] : around.Matching(path)).Select(found => (Path: found, Text: around.File(found))).Where(found => found.Text is not null).ToList();
         if (texts.Count == 0 && !setting.Value.StartsWith('-'))
         {
-            unit.Note(setting, $"{Model.Clip.To(path, 128)} cannot be read, and its variables are missing here; import on the machine that has it");
+            unit.Note(setting, $"{Model.Clip.To(path, 128)} cannot be read, so its variables are missing; run the import on the machine that has it");
         }
 
         foreach (var (found, text) in texts)
@@ -96,7 +98,7 @@ internal sealed class UnitEnvironment(string file, SealedValues secrets, Compose
     {
         if (!SpecRules.IsVariableName(line.Name))
         {
-            unit.Note(setting, $"'{Model.Clip.To(line.Name, 64)}' in line {line.Line} of {path} is no name of a variable, so systemd leaves it out, and the component does, too");
+            unit.Note(setting, $"'{Model.Clip.To(line.Name, 64)}' in line {line.Line} of {path} is not a valid variable name; systemd ignores it, and so does the import");
             return;
         }
 

@@ -2,30 +2,33 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>The systemd that runs a unit: that of the machine, or that of a person, whose units have the rights and the folders of this person.</summary>
-/// <param name="person">Null for that of the machine.</param>
-/// <param name="accounts">Of the machine.</param>
+/// <summary>
+/// The systemd instance that runs a unit: the system manager, or a user manager whose units have that user's permissions and
+/// folders.
+/// </summary>
+/// <param name="person">The user of a user manager; null for the system manager.</param>
 internal sealed class UnitManager(Account? person, Accounts accounts)
 {
     private static readonly Account RootUser = new(Accounts.Root, "0", "0", "/root", "/bin/sh");
 
-    /// <param name="path">Absolute path of the unit's file, as far as it is known.</param>
-    /// <param name="accounts">Of the machine.</param>
-    /// <param name="around">Tells who imports, to whom the units belong that all persons have.</param>
+    /// <summary>Determines the manager from the location of the unit file.</summary>
+    /// <param name="path">Absolute path of the unit file, as far as it is known.</param>
+    /// <param name="around">Identifies the importing user, who is taken as the owner of user units installed for all
+    /// users.</param>
     public static UnitManager Of(string path, Accounts accounts, ComposeSurroundings around) =>
         new(path.Contains("/systemd/user/", StringComparison.Ordinal) ? accounts.OwnerOf(path) ?? accounts.Find(around.Variable("USER") ?? Accounts.Root) ?? RootUser : null, accounts);
 
-    /// <summary>Null for the systemd of the machine.</summary>
+    /// <summary>The user of a user manager; null for the system manager.</summary>
     public Account? Person => person;
 
     public Account User => person ?? RootUser;
 
     public string Group => person is null ? Accounts.Root : accounts.GroupOf(person);
 
-    /// <summary>Programs find the person's bus and sockets there.</summary>
+    /// <summary>The runtime directory, where programs find the user's bus and sockets.</summary>
     public string RuntimeFolder => person is null ? "/run" : $"/run/user/{person.Number}";
 
-    /// <summary>The folder that a letter behind % stands for; null for another letter.</summary>
+    /// <summary>Returns the folder for a % specifier, or null if it is not a folder specifier.</summary>
     public string? FolderOf(char letter) => (letter, person) switch
     {
         ('t', _) => RuntimeFolder,

@@ -4,32 +4,47 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>The name of a unit such as <c>app@blue.service</c>, and what the letters behind % stand for in its settings (systemd.unit(5), Specifiers).</summary>
-/// <param name="unit">It.</param>
-/// <param name="manager">Runs it.</param>
-/// <param name="around">The machine.</param>
+/// <summary>
+/// The name of a unit, such as <c>app@blue.service</c>. Also expands the % specifiers in its settings (systemd.unit(5),
+/// Specifiers).
+/// </summary>
 internal sealed partial class UnitName(string unit, UnitManager manager, ComposeSurroundings around)
 {
     private readonly string _whole = Paths.Stem(unit);
 
-    /// <summary>A component's name has no @. That of a template differs from that of a service such as <c>app.service</c> beside <c>app@.service</c>.</summary>
+    /// <summary>
+    /// The component name, which cannot contain @. A template gets a suffix, so that <c>app@.service</c> does not collide with
+    /// <c>app.service</c>.
+    /// </summary>
     public string Component => Foreign().Replace(IsTemplate ? $"{_whole}instances" : _whole, "-").Trim('-', '.', '_');
 
-    /// <summary>Whether it stands for many units, whose names have something after the @.</summary>
+    /// <summary>Whether the unit is a template, with nothing after the @.</summary>
     public bool IsTemplate => _whole.EndsWith('@');
 
-    /// <summary>The name of one of the units that this stands for.</summary>
+    /// <summary>Returns the unit name of one instance of this template.</summary>
     public string Template(string instance) => unit.Replace("@.", $"@{instance}.", StringComparison.Ordinal);
 
     private string Prefix => _whole.Split('@')[0];
 
-    /// <summary>Of a template the number of the instance, which only the node knows.</summary>
-    private string Instance => IsTemplate ? Texts.Variable(InstanceVariables.Ordinal) : _whole.Contains('@', StringComparison.Ordinal) ? _whole[(_whole.IndexOf('@', StringComparison.Ordinal) + 1)..] : "";
+    /// <summary>
+    /// The instance name. For a template, this is a placeholder for the instance number, which only the node knows.
+    /// </summary>
+    private string Instance
+    {
+        get
+        {
+            if (IsTemplate)
+            {
+                return Texts.Variable(InstanceVariables.Ordinal);
+            }
 
-    /// <summary>A text with all that it asks for. What means nothing stays as it is.</summary>
-    /// <param name="text">A word of a setting.</param>
-    /// <param name="file">Where it stands.</param>
-    /// <param name="note">Takes what is to be said.</param>
+            return _whole.Contains('@', StringComparison.Ordinal) ? _whole[(_whole.IndexOf('@', StringComparison.Ordinal) + 1)..] : "";
+        }
+    }
+
+    /// <summary>Expands the specifiers in a text. Unknown ones are left unchanged.</summary>
+    /// <param name="text">One word of a setting.</param>
+    /// <param name="file">The file that contains the setting.</param>
     public string Fill(string text, string file, Action<string> note) => Specifier().Replace(text, match => match.Value[1] switch
     {
         '%' => "%",
@@ -42,7 +57,7 @@ internal sealed partial class UnitName(string unit, UnitManager manager, Compose
         var letter => OfUnit(letter) ?? OfUser(letter) ?? manager.FolderOf(letter) ?? MachineFacts.Of(letter, around) ?? match.Value,
     });
 
-    /// <summary>The same for a text that systemd reads once more, to which a % must be written twice.</summary>
+    /// <summary>Expands the specifiers in a text that systemd will parse again, so % is escaped as %%.</summary>
     public string FillForUnit(string text, string file, Action<string> note) => Specifier().Replace(text, match => match.Value == "%%" ? match.Value : Fill(match.Value, file, note).Replace("%", "%%", StringComparison.Ordinal));
 
     private string? OfUnit(char letter) => letter switch
@@ -70,24 +85,26 @@ internal sealed partial class UnitName(string unit, UnitManager manager, Compose
         _ => null,
     };
 
-    /// <summary>The node's own name where that is the same, so that it stays right elsewhere.</summary>
+    /// <summary>
+    /// Uses the node name variable if the host name equals the node name, so that the value stays correct on other nodes.
+    /// </summary>
     private string HostName(string name) => name.Length == 0 || name == ThisMachine.NodeName(around) ? Texts.Variable(InstanceVariables.Node) : name;
 
     private static string OfOneStart(string specifier, string value, Action<string> note)
     {
-        note($"{specifier} is '{value}' here, as on this machine now; another start of the machine may change it for a unit");
+        note($"{specifier} was replaced with its current value on this machine, '{value}'; in a unit it could change after a reboot");
         return value;
     }
 
     private static string Unknown(string specifier, Action<string> note)
     {
-        note($"{specifier} is the folder of the unit's credentials, which a component does not have; keep them as secrets of the cluster, with 'pryvd var set --secret NAME=@FILE'");
+        note($"{specifier} is the unit's credentials folder, which components do not have; store the credentials as cluster secrets, with 'pryvd var set --secret NAME=@FILE'");
         return specifier;
     }
 
     private static string LastOf(string prefix) => prefix[(prefix.LastIndexOf('-') + 1)..];
 
-    /// <summary>Names of units write a slash as a dash, and other characters as <c>\x2d</c>.</summary>
+    /// <summary>Reverses unit name escaping, which writes a slash as a dash and other characters like <c>\x2d</c>.</summary>
     private static string Unescaped(string name) => Escape().Replace(name, match => match.Value == "-" ? "/" : $"{(char)Convert.ToByte(match.Value[2..], 16)}");
 
     [GeneratedRegex("%[%A-Za-z]", RegexOptions.CultureInvariant)]

@@ -4,16 +4,16 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>A program that a unit starts, from a line such as <c>ExecStart=-/usr/bin/app --port ${PORT} $OPTIONS</c>.</summary>
-/// <param name="Words">Program and arguments. Dollars are as the line has them.</param>
-/// <param name="MayFail">Whether its failure is none of the unit.</param>
-/// <param name="IsPrivileged">Whether it runs as root whatever the user of the unit is.</param>
-/// <param name="HasVariables">Whether systemd fills in variables of the environment.</param>
+/// <summary>A command that a unit runs, from a line such as <c>ExecStart=-/usr/bin/app --port ${PORT} $OPTIONS</c>.</summary>
+/// <param name="Words">The program and its arguments, with variables not yet expanded.</param>
+/// <param name="MayFail">Whether the unit ignores a failure of the command.</param>
+/// <param name="IsPrivileged">Whether the command runs as root regardless of the unit's user.</param>
+/// <param name="HasVariables">Whether systemd expands environment variables in the command.</param>
 internal sealed partial record UnitProgram(IReadOnlyList<string> Words, bool MayFail, bool IsPrivileged, bool HasVariables)
 {
     private const string Prefixes = "@-:+!|";
 
-    // What encloses the name of a variable until the component is written.
+    // The character that starts a variable placeholder.
     private static readonly string Open = Texts.Variable("")[..1];
 
     public static IEnumerable<UnitProgram> Of(UnitSettings unit, UnitSetting setting)
@@ -34,26 +34,28 @@ internal sealed partial record UnitProgram(IReadOnlyList<string> Words, bool May
         var hasName = marks.Contains('@') && words.Count > 1;
         if (hasName && unit.Filled(setting, words[1]) is var name && name != program && name != Paths.Last(program))
         {
-            unit.Note(setting, $"the program was told that its name is '{Model.Clip.To(name, 64)}', and is called by its path here");
+            unit.Note(setting, $"systemd started the program under the name '{Model.Clip.To(name, 64)}'; pryvd uses its path as the name");
         }
 
         return new UnitProgram([program, .. words.Skip(hasName ? 2 : 1).Select(word => unit.Filled(setting, word))], marks.Contains('-'), marks.Overlaps("+!"), !marks.Contains(':'));
     }
 
-    /// <summary>The words as a component has them. A variable inside a word stays one, and the cluster fills it in.</summary>
+    /// <summary>
+    /// Returns the arguments for a component. A variable within an argument stays a variable, which the cluster substitutes.
+    /// </summary>
     public IReadOnlyList<string> Plain(UnitVariables variables) => HasVariables ? [Words[0], .. Words.Skip(1).SelectMany(word => Filled(word, variables))] : Words;
 
-    /// <summary>The same for a shell, which fills in the variables itself.</summary>
+    /// <summary>Returns the command line for a shell, which expands the variables itself.</summary>
     public string Shell(UnitVariables variables) => string.Join(' ', HasVariables ? [ShellQuote.Of(Words[0]), .. Words.Skip(1).SelectMany(word => Quoted(word, variables))] : Words.Select(Quoted));
 
-    /// <summary>The same as a step of a script that ends when a step fails.</summary>
+    /// <summary>Returns the command as one line of a script that exits at the first failure.</summary>
     public string Step(UnitVariables variables) => Shell(variables) + (MayFail ? " || :" : "");
 
-    /// <summary>A variable that is a word of its own becomes the words of its value, or none.</summary>
+    /// <summary>Expands an argument. A standalone variable is split into zero or more arguments.</summary>
     private static IEnumerable<string> Filled(string word, UnitVariables variables) =>
         IsAlone(word) ? variables.WordsOf(word[1..]) : [Named().Replace(word, match => match.Value == "$$" ? "$" : variables.Of(match.Groups[1].Value))];
 
-    /// <summary>A secret must not become text of a script.</summary>
+    /// <summary>Quotes an argument for a shell. Secrets stay variables, so that they do not become part of the script.</summary>
     private static IEnumerable<string> Quoted(string word, UnitVariables variables) =>
         IsAlone(word) && variables.HasSecret(word[1..]) ? [word] : Filled(word, variables).Select(Quoted);
 
@@ -75,7 +77,9 @@ internal sealed partial record UnitProgram(IReadOnlyList<string> Words, bool May
         return line.Append(at < word.Length ? ShellQuote.Of(word[at..]) : "").ToString();
     }
 
-    /// <summary>A dollar alone names nothing, and systemd takes it away, too.</summary>
+    /// <summary>
+    /// Whether the argument is a standalone $NAME. A lone dollar sign counts too, because systemd also removes it.
+    /// </summary>
     private static bool IsAlone(string word) => word is "$" or ['$', not ('{' or '$'), ..];
 
     [GeneratedRegex(@"\$\$|\$\{([^:}]*)\}", RegexOptions.CultureInvariant)]

@@ -5,22 +5,21 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>The settings that a component keeps under systemd's own names, because nothing else in its file says them.</summary>
-/// <param name="unit">All settings.</param>
-/// <param name="manager">Runs the unit.</param>
-/// <param name="isJob">Whether its programs end.</param>
-/// <param name="group">The one that its user has anyway.</param>
-/// <param name="around">The machine from which it comes.</param>
+/// <summary>
+/// Writes the settings that a component keeps under their systemd names, because component files have no equivalent for them.
+/// </summary>
+/// <param name="isJob">Whether the unit runs to completion.</param>
+/// <param name="group">The user's primary group, which does not need to be written.</param>
 internal sealed partial class UnitRest(UnitSettings unit, UnitManager manager, bool isJob, string group, ComposeSurroundings around)
 {
     private const string WorkingDirectory = "WorkingDirectory";
     private const string Before = "ExecStartPre";
 
-    /// <summary>What a script has of a job, and what means nothing for one.</summary>
+    /// <summary>Settings that are omitted for a job, because its script covers them or they have no effect on it.</summary>
     private static readonly HashSet<string> OfServices =
         ["Type", "PIDFile", "GuessMainPID", "BusName", "NotifyAccess", "WatchdogSec", Before, "ExecStartPost", "ExecReload", "ExecStop", "ExecStopPost", "ExecCondition", "TimeoutStartSec", "KillMode"];
 
-    /// <summary>Where a person's systemd makes folders, and that of the machine makes others.</summary>
+    /// <summary>Folder settings that resolve to different paths in a user manager than in the system manager.</summary>
     private static readonly Dictionary<string, char> Folders = new() { ["RuntimeDirectory"] = 't', ["StateDirectory"] = 'S', ["CacheDirectory"] = 'C', ["LogsDirectory"] = 'L', ["ConfigurationDirectory"] = 'E' };
 
     public void Write(ComponentText component)
@@ -47,7 +46,7 @@ internal sealed partial class UnitRest(UnitSettings unit, UnitManager manager, b
         });
     }
 
-    /// <summary>A flag as YAML has it.</summary>
+    /// <summary>Writes a setting, with systemd Booleans converted to YAML.</summary>
     private static void Write(ComponentText component, string name, string text)
     {
         if (text is "yes" or "true" or "on" or "no" or "false" or "off")
@@ -78,7 +77,8 @@ internal sealed partial class UnitRest(UnitSettings unit, UnitManager manager, b
 
         if (unit.Text(WorkingDirectory) is null)
         {
-            // An instance starts in its own folder, where a program would not find what it wrote with systemd.
+            // By default an instance starts in its own folder, where the program would not find the files that it wrote under
+            // systemd.
             yield return (WorkingDirectory, [manager.Person?.Home ?? "/"]);
         }
 
@@ -92,7 +92,7 @@ internal sealed partial class UnitRest(UnitSettings unit, UnitManager manager, b
     {
         if (name is "StandardOutput" or "StandardError")
         {
-            unit.Note(name, $"output goes to '{Model.Clip.To(text, 64)}' as before, so 'pryvd logs' does not have it");
+            unit.Note(name, $"output goes to '{Model.Clip.To(text, 64)}' as before, so 'pryvd logs' does not show it");
         }
         else if (name == "LimitNOFILE" && MachineFacts.MostFiles(around) is { } most && text.Split(':').Any(part => long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var files) && files > most))
         {
@@ -100,7 +100,7 @@ internal sealed partial class UnitRest(UnitSettings unit, UnitManager manager, b
         }
     }
 
-    /// <summary>What a component has anyway needs no words.</summary>
+    /// <summary>Returns false for a value that a component has by default.</summary>
     private bool Means(string name, string value) => name switch
     {
         "Type" => value is "forking" or "notify" or "notify-reload" or "dbus",

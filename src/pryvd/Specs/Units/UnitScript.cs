@@ -1,15 +1,14 @@
 namespace Pryvd.Specs.Units;
 
-/// <summary>The command that a unit starts. What ends by itself may be several commands, which run one after the other in a script.</summary>
-/// <param name="unit">It.</param>
-/// <param name="isJob">Whether its programs end.</param>
-/// <param name="variables">Those that its commands may name.</param>
+/// <summary>Builds the command of a unit. A job may have several commands, which run in sequence in a script.</summary>
+/// <param name="isJob">Whether the unit runs to completion.</param>
+/// <param name="variables">The variables that the commands may reference.</param>
 internal sealed class UnitScript(UnitSettings unit, bool isJob, UnitVariables variables)
 {
     private const string Start = "ExecStart";
 
-    /// <summary>Empty when the unit starts nothing.</summary>
-    /// <param name="user">The one that it runs as; null for root.</param>
+    /// <summary>Returns the command, or an empty list if the unit starts nothing.</summary>
+    /// <param name="user">The user that the unit runs as; null for root.</param>
     public IReadOnlyList<string> Command(string? user)
     {
         var main = Programs(Start, user);
@@ -22,7 +21,7 @@ internal sealed class UnitScript(UnitSettings unit, bool isJob, UnitVariables va
         {
             if (main.Count > 1)
             {
-                unit.Note(Start, "a service has one, and systemd refuses this unit; the component has the last");
+                unit.Note(Start, "a service can have only one, so systemd rejects this unit; the component uses the last one");
             }
 
             return main[^1].Plain(variables);
@@ -37,7 +36,7 @@ internal sealed class UnitScript(UnitSettings unit, bool isJob, UnitVariables va
         var programs = unit.Of(key).Select(setting => (Setting: setting, Programs: UnitProgram.Of(unit, setting).ToList())).ToList();
         if (user is not null && programs.Find(item => item.Programs.Exists(program => program.IsPrivileged)).Setting is { } privileged)
         {
-            unit.Note(privileged, $"ran as root, and runs as '{user}' here; let somebody do it once on each node, or a component of its own");
+            unit.Note(privileged, $"ran as root under systemd, but runs as '{user}' in pryvd; run it manually once on each node, or make it a separate component");
         }
 
         return [.. programs.SelectMany(item => item.Programs)];

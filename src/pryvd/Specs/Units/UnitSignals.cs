@@ -3,16 +3,16 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>The signals that units stop with.</summary>
+/// <summary>Parses the stop signals of units.</summary>
 internal static partial class UnitSignals
 {
     private static readonly Dictionary<string, string> Numbers = new() { ["1"] = "HUP", ["2"] = "INT", ["3"] = "QUIT", ["9"] = "KILL", ["10"] = "USR1", ["12"] = "USR2", ["15"] = "TERM", ["28"] = "WINCH" };
 
-    /// <summary>Such as SIGTERM, of a name with or without its beginning, or a number.</summary>
+    /// <summary>Converts a signal number, or a name with or without the SIG prefix, to a name such as SIGTERM.</summary>
     public static string Name(string text) => text.StartsWith("SIG", StringComparison.Ordinal) ? text : $"SIG{Numbers.GetValueOrDefault(text, text)}";
 
-    /// <summary>Whether a command only sends a signal to the main process, by which a component can be stopped.</summary>
-    /// <param name="signal">It; null for the usual.</param>
+    /// <summary>Whether a command only sends the main process a signal that is valid as a component's stop signal.</summary>
+    /// <param name="signal">The signal; null for the default.</param>
     public static bool IsKill(string command, out string? signal)
     {
         var kill = Kill().Match(command);

@@ -4,17 +4,18 @@ using System.Text.RegularExpressions;
 namespace Pryvd.Specs.Units;
 
 /// <summary>
-/// Reads the text of units. <c>systemctl cat</c> writes several files one after the other, each below a comment with its path, so a text may have several units, and several files of one.
+/// Parses unit files. <c>systemctl cat</c> prints several files in sequence, each after a comment with its path, so a text may
+/// contain several units and several files per unit.
 /// </summary>
 internal static partial class UnitText
 {
     private const StringComparison Exactly = StringComparison.Ordinal;
 
-    /// <summary>Whether a text is a unit: its first line that says something is the name of a section.</summary>
+    /// <summary>Whether the first line that is not blank or a comment is a section header.</summary>
     public static bool IsOne(string text) => Lines(text).FirstOrDefault(line => line.Length > 0 && !IsComment(line)) is { } first && SectionName().IsMatch(first.TrimEnd());
 
-    /// <param name="file">Name of the file, which names the unit unless the text does.</param>
-    /// <param name="text">Its text.</param>
+    /// <summary>Returns the settings, grouped by unit name.</summary>
+    /// <param name="file">The file name, which is the unit name unless the text has path comments.</param>
     public static ILookup<string, UnitSetting> Read(string file, string text)
     {
         var settings = new List<(string Unit, UnitSetting Setting)>();
@@ -26,7 +27,7 @@ internal static partial class UnitText
             {
                 source = path.Groups[1].Value;
 
-                // Below the name of an instance stand its template, and what was added to that.
+                // For a template instance, the text contains its template followed by the template's drop-ins.
                 var isOfInstance = UnitFolders.TemplateOf(unit) == NameOf(source) && (settings.Count == begun || source.EndsWith(".conf", Exactly));
                 (unit, offset, section, begun) = (isOfInstance ? unit : NameOf(source), at + 1, "", settings.Count);
             }
@@ -44,13 +45,13 @@ internal static partial class UnitText
         return settings.ToLookup(item => item.Unit, item => item.Setting, StringComparer.Ordinal);
     }
 
-    /// <summary>A line with those that continue it. Comments between them belong to nobody.</summary>
+    /// <summary>Joins a line with its continuation lines. Comment lines between them are skipped.</summary>
     private static string Continued(List<string> lines, ref int at)
     {
         var whole = new StringBuilder(lines[at]);
         while (IsOpen(whole))
         {
-            // The next file begins anew.
+            // A continuation does not extend into the next file.
             var hasMore = at + 1 < lines.Count && !PathComment().IsMatch(lines[at + 1].TrimEnd());
             at += hasMore ? 1 : 0;
             if (!hasMore || !IsComment(lines[at]))
@@ -62,7 +63,7 @@ internal static partial class UnitText
         return whole.ToString();
     }
 
-    /// <summary>Whether a backslash stands at the end that no other one keeps.</summary>
+    /// <summary>Whether the line ends with an unescaped backslash.</summary>
     private static bool IsOpen(StringBuilder line)
     {
         var end = line.Length;
@@ -74,7 +75,7 @@ internal static partial class UnitText
         return (line.Length - end) % 2 == 1;
     }
 
-    /// <summary>A file below <c>app.service.d</c> adds to <c>app.service</c>.</summary>
+    /// <summary>Returns the unit that a file belongs to. A file in <c>app.service.d</c> belongs to <c>app.service</c>.</summary>
     private static string NameOf(string path)
     {
         var parts = path.Split('/');

@@ -2,14 +2,15 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>When a timer starts its unit.</summary>
-/// <param name="timer">Its settings.</param>
-/// <param name="zone">The time zone of the machine, in which timers are meant that name none.</param>
+/// <summary>Converts a systemd timer to a schedule.</summary>
+/// <param name="timer">The timer's settings.</param>
+/// <param name="zone">The machine's time zone, which applies to timers that do not name one.</param>
 internal sealed class UnitTimer(UnitSettings timer, string zone)
 {
     private const string Calendar = "OnCalendar";
 
-    /// <returns>Whether there is one that cron can say.</returns>
+    /// <summary>Writes the schedule.</summary>
+    /// <returns>False if cron cannot express the timer.</returns>
     public bool Write(ComponentText component)
     {
         var given = timer.Of(Calendar).Select(setting => (Setting: setting, Time: CalendarTime.Read(setting.Value))).ToList();
@@ -20,7 +21,7 @@ internal sealed class UnitTimer(UnitSettings timer, string zone)
         if (at is null)
         {
             component.Add("count", 0, "it has no 'schedule' yet");
-            timer.NoteSection("Timer", "five fields of cron cannot say when this runs, so 'count' is 0; write 'schedule', perhaps in several components, and leave 'count' out");
+            timer.NoteSection("Timer", "this timer cannot be expressed in the five fields of cron, so 'count' is 0; write 'schedule' yourself, in several components if needed, and remove 'count'");
             return false;
         }
 
@@ -28,7 +29,7 @@ internal sealed class UnitTimer(UnitSettings timer, string zone)
         return true;
     }
 
-    /// <summary>Writes a schedule. One in UTC needs no zone.</summary>
+    /// <summary>Writes a schedule. The zone is omitted for UTC.</summary>
     public static void Write(ComponentText component, string at, string zone)
     {
         if (zone is "" or "UTC" or "Etc/UTC")
@@ -41,6 +42,13 @@ internal sealed class UnitTimer(UnitSettings timer, string zone)
         }
     }
 
-    private string? Pause() => timer.Of(Calendar).Count > 0 ? null
-        : timer.Text("OnUnitActiveSec", "OnUnitInactiveSec") is { } pause ? CalendarTime.Every(pause) : null;
+    private string? Pause()
+    {
+        if (timer.Of(Calendar).Count > 0)
+        {
+            return null;
+        }
+
+        return timer.Text("OnUnitActiveSec", "OnUnitInactiveSec") is { } pause ? CalendarTime.Every(pause) : null;
+    }
 }

@@ -11,22 +11,30 @@ internal sealed class UnitUser
         NeedsInstance = given?.Contains(Texts.Variable("")[..1], StringComparison.Ordinal) == true;
         IsMade = unit.IsTrue("DynamicUser") && manager.Person is null;
         Name = given is null or "" or Accounts.Root or "0" || NeedsInstance || IsMade ? null : given;
-        Account = IsMade ? new Account(given ?? unit.Name.Component, "", "", "/", "/usr/sbin/nologin") : NeedsInstance ? null : accounts.Find(Name ?? Accounts.Root);
+        if (IsMade)
+        {
+            Account = new Account(given ?? unit.Name.Component, "", "", "/", "/usr/sbin/nologin");
+        }
+        else if (!NeedsInstance)
+        {
+            Account = accounts.Find(Name ?? Accounts.Root);
+        }
+
         Group = Account is null ? "" : accounts.GroupOf(Account);
     }
 
-    /// <summary>Null for root, and for one that systemd makes.</summary>
+    /// <summary>Null for root and for a dynamic user.</summary>
     public string? Name { get; }
 
-    /// <summary>Null when nothing is known of it.</summary>
+    /// <summary>Null if the account is unknown.</summary>
     public Account? Account { get; }
 
-    /// <summary>Its own.</summary>
+    /// <summary>The user's primary group.</summary>
     public string Group { get; }
 
-    /// <summary>Whether systemd makes one for the time that the unit runs.</summary>
+    /// <summary>Whether systemd allocates a temporary user while the unit runs (DynamicUser).</summary>
     public bool IsMade { get; }
 
-    /// <summary>Whether it is known only with the name of an instance, as in <c>User=%i</c>.</summary>
+    /// <summary>Whether the user depends on the instance name, as in <c>User=%i</c>.</summary>
     public bool NeedsInstance { get; }
 }

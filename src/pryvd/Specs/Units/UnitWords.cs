@@ -4,7 +4,10 @@ using System.Text;
 
 namespace Pryvd.Specs.Units;
 
-/// <summary>Splits the value of a setting into words by the rules of systemd.syntax(7) and systemd.service(5): with quotes, and with escapes as in C.</summary>
+/// <summary>
+/// Splits the value of a setting into words according to systemd.syntax(7) and systemd.service(5), with quotes and C-style
+/// escapes.
+/// </summary>
 internal sealed class UnitWords
 {
     private const string Separator = ";";
@@ -13,7 +16,10 @@ internal sealed class UnitWords
 
     private readonly string _text;
 
-    /// <summary>Whether this is the value of a variable that a command names: a backslash then keeps the next character alone, and a quote may stay open.</summary>
+    /// <summary>
+    /// Whether the text is the value of a variable used in a command. A backslash then only escapes the next character, and
+    /// quotes may be left unclosed.
+    /// </summary>
     private readonly bool _isValue;
 
     private readonly StringBuilder _word = new();
@@ -22,17 +28,20 @@ internal sealed class UnitWords
 
     private UnitWords(string text, bool isValue) => (_text, _isValue) = (text, isValue);
 
-    /// <summary>The words up to one with a quote that stays open, where systemd stops reading.</summary>
+    /// <summary>Returns the words before the first unclosed quote, where systemd stops parsing.</summary>
     public static (IReadOnlyList<string> Words, bool IsWhole) Split(string text)
     {
         var (commands, isWhole) = new UnitWords(text, isValue: false).Read(hasSeparators: false);
         return ([.. commands.SelectMany(words => words)], isWhole);
     }
 
-    /// <summary>What <c>$OPTIONS</c> becomes in a command.</summary>
+    /// <summary>Splits the value of a standalone variable such as <c>$OPTIONS</c> into arguments.</summary>
     public static IReadOnlyList<string> OfValue(string value) => [.. new UnitWords(value, isValue: true).Read(hasSeparators: false).Commands.SelectMany(words => words)];
 
-    /// <summary>The words of each command. A semicolon that stands alone is between two of them, and <c>\;</c> is a word. Null when a quote stays open, and systemd leaves out the line.</summary>
+    /// <summary>
+    /// Returns the words of each command. A standalone semicolon separates commands, and <c>\;</c> is a literal semicolon.
+    /// Returns null for an unclosed quote, in which case systemd ignores the line.
+    /// </summary>
     public static IReadOnlyList<IReadOnlyList<string>>? Commands(string text) => new UnitWords(text, isValue: false).Read(hasSeparators: true) is (var commands, true) ? commands : null;
 
     private (IReadOnlyList<IReadOnlyList<string>> Commands, bool IsWhole) Read(bool hasSeparators)
@@ -103,7 +112,7 @@ internal sealed class UnitWords
         return quote == '\0' || _isValue ? _word.ToString() : null;
     }
 
-    /// <summary>All up to what may mean something. What stands here means nothing, whatever it is.</summary>
+    /// <summary>Copies text up to the next special character. The current character is always copied literally.</summary>
     private void Plain()
     {
         AddBytes();
@@ -117,7 +126,7 @@ internal sealed class UnitWords
         var left = _text.AsSpan(_at + 1);
         if (left.Length == 0)
         {
-            // Nothing follows that it could keep.
+            // A trailing backslash has nothing to escape.
             _word.Append(_isValue || isQuoted ? "" : "\\");
             _at++;
         }
@@ -140,19 +149,33 @@ internal sealed class UnitWords
         }
     }
 
-    /// <summary>Bytes that stand side by side may be one character.</summary>
+    /// <summary>Decodes the pending escaped bytes together, because adjacent bytes may form one UTF-8 character.</summary>
     private void AddBytes()
     {
         _word.Append(Encoding.UTF8.GetString([.. _bytes]));
         _bytes.Clear();
     }
 
-    private static (int Length, byte Byte)? ByteOf(ReadOnlySpan<char> text) =>
-        text[0] == 'x' && Number(text, 1, 2) is > 0 and var code ? (3, (byte)code)
-        : text.Length >= 3 && text[0] is >= '0' and <= '3' && text[1] is >= '0' and <= '7' && text[2] is >= '0' and <= '7' && (((text[0] - '0') << 6) | ((text[1] - '0') << 3) | (text[2] - '0')) is > 0 and var octal ? (3, (byte)octal)
-        : null;
+    private static (int Length, byte Byte)? ByteOf(ReadOnlySpan<char> text)
+    {
+        if (text[0] == 'x' && Number(text, 1, 2) is > 0 and var code)
+        {
+            return (3, (byte)code);
+        }
 
-    /// <summary>What means nothing stays as it is, with its backslash.</summary>
+        if (text.Length >= 3 && text[0] is >= '0' and <= '3' && text[1] is >= '0' and <= '7' && text[2] is >= '0' and <= '7')
+        {
+            var octal = ((text[0] - '0') << 6) | ((text[1] - '0') << 3) | (text[2] - '0');
+            if (octal > 0)
+            {
+                return (3, (byte)octal);
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Decodes an escape sequence. An unknown one is kept, including its backslash.</summary>
     private static (int Length, string Text) Meant(ReadOnlySpan<char> text)
     {
         var digits = text[0] switch { 'u' => 4, 'U' => 8, _ => 0 };

@@ -3,8 +3,8 @@ using System.Text;
 namespace Pryvd.Specs.Units;
 
 /// <summary>
-/// Reads an <c>EnvironmentFile</c> by the rules of systemd.exec(5). A quote means something only at the beginning of a value or behind another quoted part, so
-/// <c>{"a": "b"}</c> keeps its quotes.
+/// Parses an <c>EnvironmentFile</c> according to systemd.exec(5). A quote is special only at the start of a value or after
+/// another quoted section, so <c>{"a": "b"}</c> keeps its quotes.
 /// </summary>
 internal sealed class VariableFile
 {
@@ -15,7 +15,9 @@ internal sealed class VariableFile
 
     private VariableFile(string text) => _text = text;
 
-    /// <summary>All assignments in their order. A name may be none that systemd takes, as in <c>export NAME=value</c>.</summary>
+    /// <summary>
+    /// Returns all assignments in file order, including those with names that systemd rejects, such as <c>export NAME=value</c>.
+    /// </summary>
     public static IReadOnlyList<VariableLine> Read(string text)
     {
         var file = new VariableFile(text);
@@ -62,7 +64,7 @@ internal sealed class VariableFile
         return _at;
     }
 
-    /// <summary>Null for a line without a sign, which says nothing.</summary>
+    /// <summary>Returns null for a line without an equals sign, which is ignored.</summary>
     private string? Name()
     {
         var start = _at;
@@ -103,7 +105,10 @@ internal sealed class VariableFile
             if (quote == '"' && _text[_at] == '\\' && _at + 1 < _text.Length)
             {
                 var next = _text[++_at];
-                value.Append(next == '\n' ? "" : Escapable.Contains(next, StringComparison.Ordinal) ? $"{next}" : $"\\{next}");
+                if (next != '\n')
+                {
+                    value.Append(Escapable.Contains(next, StringComparison.Ordinal) ? $"{next}" : $"\\{next}");
+                }
             }
             else
             {
@@ -111,11 +116,13 @@ internal sealed class VariableFile
             }
         }
 
-        // One that stays open reaches to the end of the file.
+        // An unclosed quote extends to the end of the file.
         _at = Math.Min(_at + 1, _text.Length);
     }
 
-    /// <summary>The rest of the line without the blanks at its end, unless a backslash keeps them. A backslash at the end joins the next line.</summary>
+    /// <summary>
+    /// Reads the rest of the line, dropping trailing whitespace unless it is escaped. A trailing backslash joins the next line.
+    /// </summary>
     private StringBuilder Plain(StringBuilder value)
     {
         var kept = value.Length;
@@ -141,5 +148,6 @@ internal sealed class VariableFile
     }
 }
 
-/// <param name="Line">Counts from 1.</param>
+/// <summary>One assignment in an environment file.</summary>
+/// <param name="Line">1-based line number.</param>
 internal sealed record VariableLine(string Name, string Value, int Line);

@@ -3,8 +3,8 @@ using System.Text;
 namespace Pryvd.Specs.Yaml;
 
 /// <summary>
-/// The text of a file that a person wrote: UTF-8, or UTF-16 as Windows saves it. A byte order mark is not part of the text. Without one, UTF-16 shows
-/// by the zero in each of its first characters (YAML 1.2, section 5.2).
+/// Decodes a user-written file: UTF-8, or UTF-16 as saved on Windows. A byte order mark is removed. Without one, UTF-16 is
+/// detected by the zero bytes in its first characters (YAML 1.2, section 5.2).
 /// </summary>
 internal static class FileText
 {
@@ -12,7 +12,7 @@ internal static class FileText
     private static readonly UnicodeEncoding Utf16 = new(bigEndian: false, byteOrderMark: true, throwOnInvalidBytes: true);
     private static readonly UnicodeEncoding Utf16BigEndian = new(bigEndian: true, byteOrderMark: true, throwOnInvalidBytes: true);
 
-    /// <summary>The text; or null and the fault of the bytes, to print after the name of the file.</summary>
+    /// <summary>Returns the text, or null and an error message to print after the file name.</summary>
     public static (string? Text, string Problem) Of(ReadOnlySpan<byte> bytes)
     {
         var encoding = EncodingOf(bytes);
@@ -27,7 +27,7 @@ internal static class FileText
         }
         catch (DecoderFallbackException)
         {
-            return (null, "is not whole UTF-16 text; save it as UTF-8.");
+            return (null, "is not valid UTF-16 text; save it as UTF-8.");
         }
     }
 

@@ -3,7 +3,9 @@ using System.Globalization;
 
 namespace Pryvd.Specs.Yaml;
 
-/// <summary>The position of each path of a document. A missing path has the position of its nearest parent.</summary>
+/// <summary>
+/// Maps each key path of a document to its source position. A missing path gets the position of its nearest parent.
+/// </summary>
 internal sealed class Places
 {
     private readonly Dictionary<string, Place> _places = new(StringComparer.Ordinal);

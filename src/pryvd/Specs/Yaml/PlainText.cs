@@ -4,13 +4,13 @@ using System.Text.RegularExpressions;
 
 namespace Pryvd.Specs.Yaml;
 
-/// <summary>How a text is written in YAML so that every reader takes it for the same text.</summary>
+/// <summary>Formats a string as a YAML scalar that every parser reads back unchanged.</summary>
 internal static partial class PlainText
 {
-    /// <summary>Words that are a flag or nothing to some reader.</summary>
+    /// <summary>Whether some YAML parser would read the text as a Boolean or null.</summary>
     public static bool HasMeaning(string text) => Meaning().IsMatch(text);
 
-    /// <summary>As it is where that is safe, else in double quotes.</summary>
+    /// <summary>Returns the text unquoted if that is safe, otherwise in double quotes.</summary>
     public static string Of(string text) => Number().IsMatch(text) || (Word().IsMatch(text) && !HasMeaning(text)) ? text : Quoted(text);
 
     private static string Quoted(string text)

@@ -2,36 +2,40 @@ using Pryvd.Model.Fields;
 
 namespace Pryvd.Specs.Yaml;
 
-/// <summary>Tags that compose files use.</summary>
+/// <summary>The YAML tags that compose files use.</summary>
 internal static class YamlTags
 {
-    /// <summary>A text, whatever it looks like.</summary>
+    /// <summary>Forces a value to be a string.</summary>
     public const string Text = "tag:yaml.org,2002:str";
 
-    /// <summary>The value of an earlier file goes.</summary>
+    /// <summary>Removes the value set by an earlier file.</summary>
     public const string Reset = "!reset";
 
-    /// <summary>This value takes the place of that of an earlier file.</summary>
+    /// <summary>Replaces the value of an earlier file instead of merging with it.</summary>
     public const string Override = "!override";
 
     public static readonly string[] Merging = [Reset, Override];
 }
 
-/// <summary>Anchors of a document, and the merge key <c>&lt;&lt;</c>, with which compose files share settings.</summary>
+/// <summary>
+/// Handles the anchors of a document and the merge key <c>&lt;&lt;</c>, which compose files use to share settings.
+/// </summary>
 internal sealed class YamlAliases
 {
     private const string MergeKey = "<<";
 
     private readonly Dictionary<string, (YamlNode Node, int Values)> _anchors = new(StringComparer.Ordinal);
 
-    /// <param name="anchor">A later one of the same name takes its place.</param>
-    /// <param name="node">What it stands for.</param>
-    /// <param name="values">How many values that has below itself.</param>
+    /// <summary>Registers an anchor, replacing an earlier one with the same name.</summary>
+    /// <param name="values">The number of nodes below the anchored node.</param>
     public void Keep(string anchor, YamlNode node, int values) => _anchors[anchor] = (node, values);
 
     public (YamlNode Node, int Values)? Find(string anchor) => _anchors.TryGetValue(anchor, out var found) ? found : null;
 
-    /// <summary>The map with the entries of what it merges. Its own win, then those that are merged first. Null when something else than a map is merged.</summary>
+    /// <summary>
+    /// Resolves a map's merge key. The map's own entries take precedence, then earlier sources. Returns null if a source is not a
+    /// map.
+    /// </summary>
     public static YamlMap? Merged(YamlMap map)
     {
         if (map.Entries.FirstOrDefault(entry => IsMerge(entry.Key)).Value is not { } merged)

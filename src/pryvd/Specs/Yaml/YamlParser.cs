@@ -5,12 +5,12 @@ using YamlDotNet.Core.Events;
 namespace Pryvd.Specs.Yaml;
 
 /// <summary>
-/// The parser of all our YAML files. Text that it cannot read is a <see cref="YamlException"/> with its position. Tabs and no-break spaces, which
-/// nobody sees, are named where they are.
+/// The parser for all of pryvd's YAML files. Invalid text throws a <see cref="YamlException"/> with its position. Tabs and
+/// no-break spaces are reported explicitly, because they are invisible.
 /// </summary>
 internal sealed class YamlParser(string text) : IParser
 {
-    /// <summary>Deeper than all that is read here. The library's time grows with the square of the depth.</summary>
+    /// <summary>Deeper than any supported file. The library's parse time is quadratic in the depth.</summary>
     private const int MaxDepth = 64;
 
     private readonly Parser _parser = new(new StringReader(text));
@@ -30,13 +30,13 @@ internal sealed class YamlParser(string text) : IParser
             _depth += Current!.NestingIncrease;
             if (_depth > MaxDepth)
             {
-                throw new YamlException(Current.Start, Current.End, $"this is nested more than {MaxDepth} deep");
+                throw new YamlException(Current.Start, Current.End, $"this is nested more than {MaxDepth} levels deep");
             }
 
             return true;
         }
 
-        // The end is reported once. Whoever reads on misses something in the text.
+        // The end is reported only once. A caller that reads past it expected more content.
         _isOver = _isOver ? throw new YamlException(at, at, "the text ends too early") : true;
         return false;
     }
@@ -62,15 +62,17 @@ internal sealed class YamlParser(string text) : IParser
     {
         var line = Lines().ElementAtOrDefault((int)fault.Start.Line - 1) ?? "";
         return fault.Message.Contains("cannot start any token", StringComparison.Ordinal) && fault.Start.Column <= line.Length
-            ? $"no value can begin with {line[(int)fault.Start.Column - 1]}; put it in quotes"
+            ? $"a value cannot start with {line[(int)fault.Start.Column - 1]}; put it in quotes"
             : fault.InnerException?.Message ?? fault.Message;
     }
 
-    /// <summary>Exceptions that the library throws at unexpected text, besides its own type.</summary>
+    /// <summary>The exceptions other than YamlException that the library throws for invalid text.</summary>
     private static bool IsFault(Exception failure) =>
         failure is InvalidOperationException or ArgumentException or FormatException or OverflowException or IndexOutOfRangeException or EndOfStreamException;
 
-    /// <summary>YAML takes a no-break space for a letter, which would silently become a part of the key or value beside it.</summary>
+    /// <summary>
+    /// YAML treats a no-break space as an ordinary character, so it would silently become part of the adjacent key or value.
+    /// </summary>
     private static void RefuseBlanks(Scalar? scalar)
     {
         if (scalar is not { Style: ScalarStyle.Plain, Value.Length: > 0 } || scalar.Start.Line != scalar.End.Line)
@@ -85,12 +87,17 @@ internal sealed class YamlParser(string text) : IParser
         }
     }
 
-    /// <summary>Whether the position is at an end of the text, or where a blank makes the text before it a key or an entry.</summary>
+    /// <summary>
+    /// Whether there is a special space at either end of the value, or where a normal space would end a key or start a list item.
+    /// </summary>
     private static bool IsMisplaced(string value, int at) =>
         IsLookalike(value[at]) && (at == 0 || at == value.Length - 1 || value[at - 1] == ':' || (at == 1 && value[0] == '-'));
 
-    /// <summary>The blank that most likely caused a fault: one on its line, on the next, or on the one before, where YAML wants spaces.</summary>
-    /// <param name="isTab">Whether a tab is certain to be the cause. The fault's position is then that of the surrounding map.</param>
+    /// <summary>
+    /// Finds the whitespace character that most likely caused an error: on the same, next or previous line, where YAML expects
+    /// spaces.
+    /// </summary>
+    /// <param name="isTab">Whether the cause is known to be a tab. The error position is then that of the enclosing map.</param>
     private YamlException? Named(Mark fault, bool isTab)
     {
         var lines = Lines().Select((line, at) => (Text: line, Number: at + 1L)).SkipWhile(line => line.Number < fault.Line - 1);
@@ -106,7 +113,7 @@ internal sealed class YamlParser(string text) : IParser
         return null;
     }
 
-    /// <summary>One at a time: a text may have hundreds of megabytes.</summary>
+    /// <summary>Enumerates the lines lazily, because the text may be hundreds of megabytes long.</summary>
     private IEnumerable<string> Lines()
     {
         for (int start = 0, end; start <= text.Length; start = end + 1)
@@ -127,7 +134,7 @@ internal sealed class YamlParser(string text) : IParser
     {
         var at = new Mark(0, line, column);
         var name = blank == '\t' ? "a tab" : string.Create(CultureInfo.InvariantCulture, $"a no-break or other special space (U+{(int)blank:X4})");
-        return new YamlException(at, at, $"{name} stands here; write plain spaces");
+        return new YamlException(at, at, $"found {name}; use plain spaces");
     }
 
     private static bool IsLookalike(char c) => c is not ' ' && char.GetUnicodeCategory(c) is UnicodeCategory.SpaceSeparator || c is '\u200b' or '\u2060' or '\ufeff';

@@ -5,12 +5,12 @@ using YamlDotNet.Core.Events;
 namespace Pryvd.Specs.Yaml;
 
 /// <summary>
-/// Reads the documents of a text event by event, so that depth and number are bounded and every value has its position. Component files have no
-/// aliases and tags; compose files do. Nothing after the first fault of the form can be read.
+/// Reads YAML documents event by event, so that depth and node count are bounded and every value has a position. Aliases and tags
+/// are allowed only in compose files. Reading stops at the first syntax error.
 /// </summary>
 internal sealed class YamlTreeReader
 {
-    /// <summary>The parser takes quadratic time for nesting, which this bounds as well.</summary>
+    /// <summary>Also bounds the parser's time, which is quadratic in the nesting depth.</summary>
     public const int MaxCharacters = 128 * 1024;
 
     public const int MaxDocuments = 64;
@@ -34,11 +34,10 @@ internal sealed class YamlTreeReader
         }
     }
 
-    /// <summary>The documents that are not empty, and the faults of the text.</summary>
-    /// <param name="file">Its name, for the fault.</param>
-    /// <param name="text">Its text.</param>
-    /// <param name="hasAliases">Whether aliases and merge keys are followed, and tags read, as in compose files.</param>
-    /// <param name="source">For the places of values, where another file names this one.</param>
+    /// <summary>Returns the non-empty documents, or the first error.</summary>
+    /// <param name="file">The file name, used in the error.</param>
+    /// <param name="hasAliases">Whether to support aliases, merge keys and tags, as in compose files.</param>
+    /// <param name="source">The file name to record in value positions, if this file is referenced by another one.</param>
     public static (IReadOnlyList<YamlNode> Documents, SpecFault? Fault) Read(string file, string text, bool hasAliases = false, string? source = null)
     {
         var reader = new YamlTreeReader(text, hasAliases, source);
@@ -61,7 +60,7 @@ internal sealed class YamlTreeReader
     {
         if (_text.Length > MaxCharacters)
         {
-            throw new UnreadableException(new Place(1, 1), $"the file has {_text.Length} characters; at most {MaxCharacters} are read. Put components into files of their own");
+            throw new UnreadableException(new Place(1, 1), $"the file has {_text.Length} characters, but the limit is {MaxCharacters}. Put components into separate files");
         }
 
         _parser.Consume<StreamStart>();
@@ -77,7 +76,7 @@ internal sealed class YamlTreeReader
 
             _documents.Add(_documents.Count < MaxDocuments
                 ? document
-                : throw new UnreadableException(document.At, $"there are more than {MaxDocuments} documents; put components into files of their own"));
+                : throw new UnreadableException(document.At, $"there are more than {MaxDocuments} documents; put components into separate files"));
         }
     }
 
@@ -87,13 +86,13 @@ internal sealed class YamlTreeReader
         var at = PlaceOf(current.Start);
         if (depth > _maxDepth)
         {
-            throw new UnreadableException(at, $"this is nested more than {_maxDepth} deep");
+            throw new UnreadableException(at, $"this is nested more than {_maxDepth} levels deep");
         }
 
         Count(1, at);
         if (_aliases is null && current is AnchorAlias or NodeEvent { Tag.IsEmpty: false } or NodeEvent { Anchor.IsEmpty: false })
         {
-            throw new UnreadableException(at, "tags (!), anchors (&) and aliases (*) are not read here; write the value out");
+            throw new UnreadableException(at, "tags (!), anchors (&) and aliases (*) are not supported here; write the value out");
         }
 
         var before = _nodes;
@@ -122,7 +121,7 @@ internal sealed class YamlTreeReader
         }
     }
 
-    /// <summary>An alias counts as all the values that it stands for, because a few aliases can expand to gigabytes.</summary>
+    /// <summary>An alias counts as all the nodes that it expands to, because a few aliases can expand to gigabytes.</summary>
     private YamlNode ReadAlias(AnchorAlias alias, Place at)
     {
         _parser.MoveNext();
@@ -159,19 +158,19 @@ internal sealed class YamlTreeReader
         {
             if (ReadNode(depth + 1) is not YamlText key)
             {
-                throw new UnreadableException(at, "a key must be a word");
+                throw new UnreadableException(at, "a key must be a string");
             }
 
             if (!keys.Add(key.Value))
             {
-                throw new UnreadableException(key.At, $"'{key.Value}' stands here for the second time; keep one");
+                throw new UnreadableException(key.At, $"duplicate key '{key.Value}'; keep only one");
             }
 
             entries.Add(KeyValuePair.Create(key, ReadNode(depth + 1)));
         }
 
         var map = new YamlMap(at, entries);
-        return _aliases is null ? map : YamlAliases.Merged(map) ?? throw new UnreadableException(at, "<< takes the alias of a map, or a list of such");
+        return _aliases is null ? map : YamlAliases.Merged(map) ?? throw new UnreadableException(at, "<< requires an alias of a map, or a list of such aliases");
     }
 
     private Place PlaceOf(Mark mark) => new(Number(mark.Line), Number(mark.Column)) { File = _source };

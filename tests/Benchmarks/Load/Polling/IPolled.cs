@@ -2,14 +2,16 @@ using System.Runtime.InteropServices;
 
 namespace Benchmarks.Load.Polling;
 
-/// <summary>Who is told, by the thread of a <see cref="PollThread"/> alone, that there is something to read.</summary>
+/// <summary>A socket reader that a <see cref="PollThread"/> calls, always on its own thread, when data is available.</summary>
 internal interface IPolled
 {
     SafeHandle Socket { get; }
 
-    /// <summary>Reads what there is; false when the other side has ended or nothing more is to be read. Does not wait.</summary>
+    /// <summary>
+    /// Reads the available data without blocking. Returns false if the peer has closed the connection or reading is finished.
+    /// </summary>
     bool Receive();
 
-    /// <summary>Nothing is read any more; the socket is closed here.</summary>
+    /// <summary>Called when polling ends. Closes the socket.</summary>
     void End();
 }

@@ -3,7 +3,10 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Benchmarks.Load.Polling;
 
-/// <summary>The calls of the C library by which many sockets are read on one thread. -1 is a failure, which <see cref="Marshal.GetLastPInvokeError"/> names.</summary>
+/// <summary>
+/// The libc calls for reading many sockets on one thread. They return -1 on failure; <see cref="Marshal.GetLastPInvokeError"/>
+/// has the error.
+/// </summary>
 internal static unsafe partial class Libc
 {
     public const int Interrupted = 4;
@@ -11,7 +14,7 @@ internal static unsafe partial class Libc
     public const int CloseOnExec = 0x80000;
     public const int NonBlocking = 0x800;
 
-    /// <summary>For epoll_ctl: a socket is watched from now on.</summary>
+    /// <summary>EPOLL_CTL_ADD.</summary>
     public const int Add = 1;
 
     private const int DoNotWait = 0x40;
@@ -40,7 +43,7 @@ internal static unsafe partial class Libc
     [LibraryImport(Library, EntryPoint = "shutdown", SetLastError = true)]
     private static partial int ShutDown(SafeHandle socket, int how);
 
-    /// <summary>What is there now; waits for nothing.</summary>
+    /// <summary>Receives the available data without blocking.</summary>
     public static int Receive(SafeHandle socket, Span<byte> to)
     {
         fixed (byte* room = to)
@@ -49,10 +52,12 @@ internal static unsafe partial class Libc
         }
     }
 
-    /// <summary>Nothing more is received or sent. A socket that is closed already stays so.</summary>
+    /// <summary>Shuts down both directions. Does nothing if the socket is already closed.</summary>
     public static void ShutDown(SafeHandle socket) => ShutDownIfOpen(socket, BothWays);
 
-    /// <summary>Nothing more is sent, which the peer learns once it has read all that was; what it still says is received.</summary>
+    /// <summary>
+    /// Shuts down the sending direction. The peer sees the end of the stream after the data already sent. Receiving still works.
+    /// </summary>
     public static void EndSending(SafeHandle socket) => ShutDownIfOpen(socket, Sending);
 
     private static void ShutDownIfOpen(SafeHandle socket, int how)
@@ -63,7 +68,7 @@ internal static unsafe partial class Libc
         }
         catch (ObjectDisposedException)
         {
-            // That is what was wanted.
+            // The socket is already closed.
         }
     }
 }

@@ -7,8 +7,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Benchmarks.Load.Polling;
 
 /// <summary>
-/// One thread that reads many sockets (epoll). .NET's own engine hands each event to the thread pool, which wakes a thread for it, and a socket is
-/// asked once more in vain before each wait: with many small requests that cost more than they did.
+/// One thread that reads many sockets with epoll. .NET's socket engine wakes a thread-pool thread for each event and makes one
+/// extra failing read before each wait. With many small requests, that overhead cost more than the requests.
 /// </summary>
 internal sealed unsafe class PollThread : IDisposable
 {
@@ -16,7 +16,7 @@ internal sealed unsafe class PollThread : IDisposable
     private const int PeerClosed = 0x2000;
     private const int MostEvents = 256;
 
-    /// <summary>struct epoll_event, which is packed on x86-64 alone.</summary>
+    /// <summary>Layout of struct epoll_event, which is packed only on x86-64.</summary>
     private static readonly (int Bytes, int Data) Item = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? (12, 4) : (16, 8);
 
     private readonly SafeFileHandle _poll = new(Checked(Libc.CreatePoll(Libc.CloseOnExec)), ownsHandle: true);
@@ -27,9 +27,9 @@ internal sealed unsafe class PollThread : IDisposable
     private readonly Action<Exception> _failed;
     private long _number;
 
-    /// <param name="name">Of the thread.</param>
-    /// <param name="turn">Runs what reads all that is there at once.</param>
-    /// <param name="failed">Told why what was polled had to be ended; the others go on.</param>
+    /// <param name="name">The thread's name.</param>
+    /// <param name="turn">Wraps the action that reads all ready sockets in one batch.</param>
+    /// <param name="failed">Called with the exception that ended one reader. The other readers continue.</param>
     public PollThread(string name, Action<Action> turn, Action<Exception> failed)
     {
         (_turn, _failed) = (turn, failed);
@@ -38,7 +38,7 @@ internal sealed unsafe class PollThread : IDisposable
         _thread.Start();
     }
 
-    /// <summary>Reads it from now on, until it has ended.</summary>
+    /// <summary>Polls the socket until its reader ends.</summary>
     public void Add(IPolled polled)
     {
         var number = Interlocked.Increment(ref _number);
@@ -54,7 +54,7 @@ internal sealed unsafe class PollThread : IDisposable
         }
     }
 
-    /// <summary>Ends the thread, and all that it reads.</summary>
+    /// <summary>Stops the thread and ends all readers.</summary>
     public void Dispose()
     {
         long one = 1;
@@ -75,7 +75,7 @@ internal sealed unsafe class PollThread : IDisposable
         var (list, count, isStopped) = ((nint)events, 0, false);
         Action readAll = () =>
         {
-            // While some were read others have asked: what they all want goes on together.
+            // More sockets may have become ready during the reads. Handle them in the same batch.
             for (var read = 0; count > 0 && !isStopped && read < MostEvents; count = Wait((byte*)list, 0))
             {
                 isStopped = !Read((byte*)list, count);
@@ -95,7 +95,7 @@ internal sealed unsafe class PollThread : IDisposable
         return count >= 0 || Marshal.GetLastPInvokeError() == Libc.Interrupted ? count : throw new Win32Exception();
     }
 
-    /// <summary>False when it is to stop.</summary>
+    /// <summary>Returns false if the thread was asked to stop.</summary>
     private bool Read(byte* events, int count)
     {
         for (var i = 0; i < count; i++)
@@ -115,7 +115,7 @@ internal sealed unsafe class PollThread : IDisposable
         return true;
     }
 
-    /// <summary>Whatever one caller sends must not end the thread that reads for all.</summary>
+    /// <summary>Catches all exceptions, so that bad data on one socket cannot end the shared thread.</summary>
     private bool Receive(IPolled polled)
     {
         try
@@ -133,7 +133,7 @@ internal sealed unsafe class PollThread : IDisposable
     {
         if (_polled.TryRemove(number, out var polled))
         {
-            // Closing takes it out of the poll.
+            // Closing the socket removes it from the epoll set.
             polled.End();
         }
     }

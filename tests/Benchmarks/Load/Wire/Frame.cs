@@ -2,8 +2,8 @@ using System.Buffers.Binary;
 
 namespace Benchmarks.Load.Wire;
 
-/// <summary>A frame of HTTP/2 and its header (RFC 9113, section 4.1).</summary>
-/// <param name="Length">Of what follows the header, in bytes.</param>
+/// <summary>The header of an HTTP/2 frame (RFC 9113, section 4.1).</summary>
+/// <param name="Length">Payload length in bytes.</param>
 internal readonly record struct Frame(FrameType Type, byte Flags, int Stream, int Length)
 {
     public const int HeaderBytes = 9;

@@ -3,8 +3,8 @@ using System.Text;
 namespace Benchmarks.Load.Wire;
 
 /// <summary>
-/// The headers of a call, as a block of HPACK (RFC 7541): names of the static table where it has them, everything else as it stands and
-/// remembered by nobody, as .NET's own client does it.
+/// Encodes the headers of a call as an HPACK block (RFC 7541). Like .NET's client, it uses names from the static table where
+/// possible and sends everything else as literals without indexing.
 /// </summary>
 internal static class RequestHead
 {
@@ -13,8 +13,8 @@ internal static class RequestHead
     private const byte Path = 4;
     private const byte Authority = 1;
 
-    /// <param name="method">As in <c>/package.Service/Method</c>.</param>
-    /// <param name="seconds">The deadline that the server is told.</param>
+    /// <param name="method">For example, <c>/package.Service/Method</c>.</param>
+    /// <param name="seconds">The deadline that is sent to the server.</param>
     public static byte[] Of(string method, int seconds)
     {
         var block = new List<byte> { MethodPost, SchemeHttp };
@@ -35,7 +35,9 @@ internal static class RequestHead
         Text(block, value);
     }
 
-    /// <summary>Without Huffman's code; lengths from 127 on would take another byte.</summary>
+    /// <summary>
+    /// Writes a string without Huffman coding. Lengths of 127 or more would need a second length byte and are not supported.
+    /// </summary>
     private static void Text(List<byte> block, string text)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(text.Length, 127);

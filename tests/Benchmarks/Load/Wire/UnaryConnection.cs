@@ -7,13 +7,11 @@ using Grpc.Core;
 namespace Benchmarks.Load.Wire;
 
 /// <summary>
-/// One connection that carries one unary call at a time, without TLS: one send and about one receive each, and nobody waits in either.
-/// It knows as much of HTTP/2 and gRPC as that takes.
+/// A minimal HTTP/2 and gRPC connection without TLS that carries one unary call at a time. A call takes one send and about one
+/// receive, and neither blocks.
 /// </summary>
-/// <remarks>
-/// An answer with a message is a success and one without it a failure: headers and trailers are not decoded. What is sent is not counted against
-/// the server's windows: each call waits for its answer, so there is never more under way than one request.
-/// </remarks>
+/// <remarks>Headers and trailers are not decoded: a response with a message is a success, and one without is a failure. The
+/// server's flow-control windows are ignored, because only one request is in flight at a time.</remarks>
 internal sealed class UnaryConnection : IDisposable
 {
     private const int PingBytes = 8;
@@ -30,7 +28,7 @@ internal sealed class UnaryConnection : IDisposable
     private long _unreported;
     private int _stream = -1;
 
-    /// <exception cref="RpcException">Nobody takes connections there.</exception>
+    /// <exception cref="RpcException">Nothing is listening at the endpoint.</exception>
     public UnaryConnection(EndPoint to)
     {
         var isUnix = to.AddressFamily == AddressFamily.Unix;
@@ -54,7 +52,7 @@ internal sealed class UnaryConnection : IDisposable
 
     public SafeHandle Handle => _socket.SafeHandle;
 
-    /// <exception cref="RpcException">The connection broke and is of no more use.</exception>
+    /// <exception cref="RpcException">The connection is broken and cannot be used again.</exception>
     public void Send(UnaryRequest request)
     {
         _stream += 2;
@@ -62,8 +60,11 @@ internal sealed class UnaryConnection : IDisposable
         SendAll(request.On(_stream));
     }
 
-    /// <summary>Takes what has come, of which there must be some; true when it ends the answer to what was sent last.</summary>
-    /// <exception cref="RpcException">The connection broke and is of no more use.</exception>
+    /// <summary>
+    /// Reads the received data; call it only when data is available. Returns true if the response to the last request is
+    /// complete.
+    /// </summary>
+    /// <exception cref="RpcException">The connection is broken and cannot be used again.</exception>
     public bool Receive()
     {
         ReceiveSome();
@@ -85,8 +86,8 @@ internal sealed class UnaryConnection : IDisposable
         return isEnded;
     }
 
-    /// <summary>The message of an answer that has ended; its bytes hold until the next request.</summary>
-    /// <exception cref="RpcException">There is none: the call was refused.</exception>
+    /// <summary>Returns the message of a complete response. The bytes are valid until the next request.</summary>
+    /// <exception cref="RpcException">The response has no message, because the call was rejected.</exception>
     public ReadOnlySpan<byte> Answer()
     {
         var length = _messageBytes < UnaryRequest.PrefixBytes ? -1 : BinaryPrimitives.ReadInt32BigEndian(_message.AsSpan(1));
@@ -99,7 +100,7 @@ internal sealed class UnaryConnection : IDisposable
 
     private static RpcException Unavailable(string why) => new(new Status(StatusCode.Unavailable, why));
 
-    /// <summary>The preface (RFC 9113, section 3.4), our settings as they are by default, and room for all that we shall be sent.</summary>
+    /// <summary>Sends the preface (RFC 9113, section 3.4), default settings and the maximum receive window.</summary>
     private void Begin()
     {
         SendAll("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8);
@@ -107,7 +108,7 @@ internal sealed class UnaryConnection : IDisposable
         Refill(MaxWindow - FirstWindow);
     }
 
-    /// <summary>True when the frame ends the answer.</summary>
+    /// <summary>Returns true if the frame completes the response.</summary>
     private bool Take(Frame frame, ReadOnlySpan<byte> payload)
     {
         if (frame.Stream != 0 && frame.Stream != _stream)
@@ -209,7 +210,7 @@ internal sealed class UnaryConnection : IDisposable
         }
     }
 
-    /// <summary>What is not taken yet moves to the start of memory that holds so many bytes.</summary>
+    /// <summary>Moves the unread bytes to the start of a buffer of at least the given size.</summary>
     private void MakeRoomFor(int bytes)
     {
         var target = _received.Length < bytes ? new byte[2 * bytes] : _received;

@@ -3,7 +3,10 @@ using Google.Protobuf;
 
 namespace Benchmarks.Load.Wire;
 
-/// <summary>A unary call as it goes out (headers, and one message), made once and sent often: only the number of its stream changes. For one connection at a time.</summary>
+/// <summary>
+/// The encoded frames of a unary call (headers and one message). They are built once and reused with different stream ids, by one
+/// connection at a time.
+/// </summary>
 internal sealed class UnaryRequest
 {
     public const int PrefixBytes = 5;
@@ -12,7 +15,7 @@ internal sealed class UnaryRequest
     private readonly byte[] _frames;
     private readonly int _data;
 
-    /// <param name="head">As <see cref="RequestHead"/> makes it.</param>
+    /// <param name="head">The header block from <see cref="RequestHead"/>.</param>
     public UnaryRequest(byte[] head, IMessage message)
     {
         var size = message.CalculateSize();
@@ -26,7 +29,7 @@ internal sealed class UnaryRequest
         message.WriteTo(prefix[PrefixBytes..]);
     }
 
-    /// <summary>The bytes to send; they hold until the next call.</summary>
+    /// <summary>Returns the bytes to send. They are valid until the next call.</summary>
     public ReadOnlySpan<byte> On(int stream)
     {
         BinaryPrimitives.WriteInt32BigEndian(_frames.AsSpan(StreamAt), stream);

@@ -1,12 +1,28 @@
 namespace EndToEnd.Components.Databases;
 
-/// <summary>A test with real databases: it takes root, redis-server and PostgreSQL. Skipped with the reason where they are not, never with PRYVD_REQUIRE_ALL=1.</summary>
+/// <summary>
+/// A test with real databases. It needs root, redis-server and PostgreSQL, and is skipped with a reason if one is missing, unless
+/// PRYVD_REQUIRE_ALL=1.
+/// </summary>
 public sealed class DatabaseFactAttribute : FactAttribute
 {
     private static readonly string[] Needed = ["/usr/bin/redis-server", "/usr/bin/redis-cli", "/usr/bin/psql", "/usr/lib/postgresql"];
 
-    public DatabaseFactAttribute() => Skip = Environment.GetEnvironmentVariable("PRYVD_REQUIRE_ALL") == "1" ? null
-        : !OperatingSystem.IsLinux() || !Environment.IsPrivilegedProcess ? "PostgreSQL runs as its own user, which takes root on Linux"
-        : Needed.FirstOrDefault(path => !Path.Exists(path)) is { } missing ? $"{missing} not found: tests/install-clients.sh installs it"
-        : null;
+    public DatabaseFactAttribute() => Skip = FindSkipReason();
+
+    private static string? FindSkipReason()
+    {
+        if (Environment.GetEnvironmentVariable("PRYVD_REQUIRE_ALL") == "1")
+        {
+            return null;
+        }
+
+        if (!OperatingSystem.IsLinux() || !Environment.IsPrivilegedProcess)
+        {
+            return "PostgreSQL runs as its own user, which requires root on Linux";
+        }
+
+        var missing = Needed.FirstOrDefault(path => !Path.Exists(path));
+        return missing is null ? null : $"{missing} not found: tests/install-clients.sh installs it";
+    }
 }

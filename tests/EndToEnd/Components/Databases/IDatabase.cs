@@ -1,20 +1,20 @@
 namespace EndToEnd.Components.Databases;
 
-/// <summary>A database that people run with replicas, and how a client of it writes numbers and reads them.</summary>
+/// <summary>A replicated database, with a client that writes and reads numbers.</summary>
 internal interface IDatabase
 {
-    /// <summary>Name of its component.</summary>
+    /// <summary>The name of the database's component.</summary>
     string Component { get; }
 
-    /// <summary>Its component file below examples.</summary>
+    /// <summary>The path of the component file, relative to the examples folder.</summary>
     string Example { get; }
 
-    /// <summary>Whether a follower that starts without its primary can say how far it is.</summary>
+    /// <summary>Whether a follower that starts without its primary can report its replication position.</summary>
     bool KnowsPositionAtRest { get; }
 
-    /// <returns>Whether it was acknowledged, and is on another node as well.</returns>
+    /// <returns>True if the write was acknowledged and is also on another node.</returns>
     Task<bool> WriteAsync(string address, int port, long number);
 
-    /// <summary>All numbers that are there.</summary>
+    /// <summary>Returns all stored numbers.</summary>
     Task<IReadOnlySet<long>> ReadAsync(string address, int port);
 }

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace EndToEnd.Components.Databases;
 
-/// <summary>PostgreSQL with synchronous replication, by its own client.</summary>
+/// <summary>PostgreSQL with synchronous replication, accessed through psql.</summary>
 internal sealed class Postgres : IDatabase
 {
     public const string Password = "hush";
@@ -25,7 +25,9 @@ internal sealed class Postgres : IDatabase
     public async Task<IReadOnlySet<long>> ReadAsync(string address, int port) =>
         (await AskAsync(address, port, "select number from numbers") ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => long.Parse(line, CultureInfo.InvariantCulture)).ToHashSet();
 
-    /// <summary>Null when it was not answered. A commit that waits for a copy for so long is given up: nobody knows whether it counts.</summary>
+    /// <summary>
+    /// Returns null on an error or a timeout. A commit that times out while it waits for a follower has an unknown outcome.
+    /// </summary>
     private static async Task<string?> AskAsync(string address, int port, string command)
     {
         var start = new ProcessStartInfo("timeout", ["3", "psql", "-h", address, "-p", $"{port}", "-U", "postgres", "-d", "postgres", "-XAtq", "-v", "ON_ERROR_STOP=1", "-c", command])
@@ -38,7 +40,7 @@ internal sealed class Postgres : IDatabase
         var output = await process.StandardOutput.ReadToEndAsync();
         await process.WaitForExitAsync();
 
-        // Without enough copies PostgreSQL goes on after a cancelled wait, and says so.
+        // If the wait for a follower is cancelled, PostgreSQL still reports success, but prints a warning.
         return process.ExitCode == 0 && !(await error).Contains("WARNING", StringComparison.Ordinal) ? output : null;
     }
 }

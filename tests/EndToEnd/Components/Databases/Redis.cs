@@ -4,7 +4,7 @@ using System.Text;
 
 namespace EndToEnd.Components.Databases;
 
-/// <summary>Redis, whose clients say themselves that a write is to be on another copy.</summary>
+/// <summary>Redis, whose clients use WAIT to require that a write has reached a follower.</summary>
 internal sealed class Redis : IDatabase
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);

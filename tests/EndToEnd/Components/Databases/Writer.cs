@@ -7,10 +7,13 @@ using Node = EndToEnd.Harness.Node;
 
 namespace EndToEnd.Components.Databases;
 
-/// <summary>A client that writes one number after the other to wherever the routes of a living node lead, and remembers which were acknowledged, and when.</summary>
+/// <summary>
+/// A client that writes consecutive numbers to the route target that a running node reports, and records which writes were
+/// acknowledged, and when.
+/// </summary>
 internal sealed class Writer : IAsyncDisposable
 {
-    /// <summary>Between two tries while nobody takes writes.</summary>
+    /// <summary>Delay between attempts while no copy accepts writes.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
     private static long _last;
@@ -29,14 +32,17 @@ internal sealed class Writer : IAsyncDisposable
 
     public IReadOnlyCollection<long> Acknowledged => [.. _acknowledged.Keys];
 
-    /// <summary>Waits for the first acknowledgement of a write that was begun after this moment; when it came.</summary>
+    /// <summary>
+    /// Waits until a write that started after the given timestamp is acknowledged, and returns the time of the first such
+    /// acknowledgement.
+    /// </summary>
     public async Task<long> AcknowledgedAfterAsync(long moment, TimeSpan patience)
     {
         await Until.Holds($"{_database.Component} takes writes", () => Task.FromResult(_acknowledged.Values.Any(write => write.Begun > moment)), patience);
         return _acknowledged.Values.Where(write => write.Begun > moment).Min(write => write.Done);
     }
 
-    /// <summary>Between two acknowledgements since then.</summary>
+    /// <summary>Returns the longest time between two acknowledgements since the given timestamp.</summary>
     public TimeSpan LongestPause(long since)
     {
         var done = _acknowledged.Values.Select(write => write.Done).Order().ToList();

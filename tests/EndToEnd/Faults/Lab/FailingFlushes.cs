@@ -2,7 +2,7 @@ using EndToEnd.Harness;
 
 namespace EndToEnd.Faults.Lab;
 
-/// <summary>A disk whose flushes can be made to fail, or not to come back, for files whose path holds a text.</summary>
+/// <summary>Makes flushes fail, hang or slow down for files whose path contains a given text.</summary>
 public sealed class FailingFlushes : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("pryvd-flush-").FullName;
@@ -20,7 +20,7 @@ public sealed class FailingFlushes : IDisposable
 
     public void Fail(string path) => Pull(path);
 
-    /// <summary>Flushes neither fail nor return, until it is mended.</summary>
+    /// <summary>Makes flushes block until <see cref="Mend"/> is called.</summary>
     public void Hang(string path) => Pull("!" + path);
 
     /// <summary>Each flush takes two seconds.</summary>

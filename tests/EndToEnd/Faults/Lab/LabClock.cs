@@ -2,7 +2,7 @@ using EndToEnd.Harness;
 
 namespace EndToEnd.Faults.Lab;
 
-/// <summary>A wall clock that can be set while its daemon runs; timers go on as they were.</summary>
+/// <summary>A wall clock that can be changed while the daemon runs. Monotonic timers are not affected.</summary>
 public sealed class LabClock : IDisposable
 {
     public const string Library = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1";
@@ -24,7 +24,7 @@ public sealed class LabClock : IDisposable
 
     private string Setting => Path.Combine(_folder, "offset");
 
-    /// <summary>How far it is from the machine's clock.</summary>
+    /// <summary>Sets the offset from the machine's clock.</summary>
     public void Set(TimeSpan offset)
     {
         File.WriteAllText(Setting + ".new", $"{(offset < TimeSpan.Zero ? "-" : "+")}{Math.Abs(offset.TotalSeconds):F0}\n");

@@ -6,17 +6,17 @@ using Microsoft.Win32.SafeHandles;
 
 namespace EndToEnd.Faults.Lab;
 
-/// <summary>An ext4 disk of its own, on a loop device, whose power can be cut and which can be filled up.</summary>
+/// <summary>An ext4 disk on a loop device that a test can fill up or cut off from power.</summary>
 public sealed class LabDisk : IDisposable
 {
-    // EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH: what was not flushed is gone.
+    // EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH discards everything that was not flushed.
     private const nuint Shutdown = 0x8004587D;
     private const uint DropUnflushed = 2;
 
     private readonly string _folder = Directory.CreateTempSubdirectory("pryvd-disk-").FullName;
 
-    /// <param name="megabytes">Its size.</param>
-    /// <param name="inodes">How many files it can hold; 0 for what suits its size.</param>
+    /// <param name="megabytes">The size of the disk.</param>
+    /// <param name="inodes">The maximum number of files, or 0 for the default for this size.</param>
     public LabDisk(int megabytes, int inodes = 0)
     {
         Directory.CreateDirectory(Mount);
@@ -38,7 +38,7 @@ public sealed class LabDisk : IDisposable
 
     private string Ballast => Path.Combine(Mount, "ballast");
 
-    /// <summary>From now on the disk fails, and keeps nothing that was not flushed before.</summary>
+    /// <summary>Makes all further I/O fail and discards everything that was not flushed.</summary>
     public void CutPower()
     {
         var flag = DropUnflushed;
@@ -49,18 +49,21 @@ public sealed class LabDisk : IDisposable
         }
     }
 
-    /// <summary>Takes the disk out and puts it back in, after which it holds what a disk holds after a power cut. No daemon may use it.</summary>
+    /// <summary>
+    /// Remounts the disk, which then has the contents that would survive a power cut. No daemon may be using it.
+    /// </summary>
     public void Restart()
     {
         Shell.Run("umount", Mount);
 
-        // Another mount namespace may have inherited the mount and hold the old one, shut down, for ever: a copy is a disk that nobody knows.
+        // Mount a copy of the image, because another mount namespace may have inherited the old, shut-down mount and keep it
+        // forever.
         Shell.Run("cp", "--sparse=always", Image, Image + ".new");
         File.Move(Image + ".new", Image, overwrite: true);
         PlugIn();
     }
 
-    /// <summary>Leaves no room.</summary>
+    /// <summary>Uses up all free space.</summary>
     public void Fill()
     {
         Shell.TryRun("dd", "if=/dev/zero", $"of={Ballast}", "bs=64k");
@@ -69,14 +72,14 @@ public sealed class LabDisk : IDisposable
 
     public long FreeMegabytes => new DriveInfo(Mount).AvailableFreeSpace >> 20;
 
-    /// <summary>How many more files it takes.</summary>
+    /// <summary>The number of files that can still be created.</summary>
     public int FreeInodes => int.Parse(Shell.Run("stat", "-f", "-c", "%d", Mount), CultureInfo.InvariantCulture);
 
-    /// <summary>Leaves so much room.</summary>
+    /// <summary>Fills the disk until this much free space is left.</summary>
     public void LeaveMegabytes(int megabytes) =>
         Shell.Run("fallocate", "-l", Text(new DriveInfo(Mount).AvailableFreeSpace - ((long)megabytes << 20)), Ballast);
 
-    /// <summary>Leaves room for so many files, however small.</summary>
+    /// <summary>Creates empty files until only this many inodes are free.</summary>
     public void LeaveInodes(int count)
     {
         var surplus = FreeInodes - count;

@@ -1,12 +1,12 @@
 namespace EndToEnd.Faults.Lab;
 
-/// <summary>What of the lab this machine can run.</summary>
+/// <summary>Checks whether this machine can run the fault-injection tests.</summary>
 internal static class LabNeeds
 {
     private static readonly string[] Folders = ["/usr/sbin", "/usr/bin", "/sbin", "/bin", .. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':')];
 
-    /// <summary>Why a test with these needs is skipped; null when it runs.</summary>
-    /// <param name="tools">Programs, or paths of files and devices.</param>
+    /// <summary>Returns the reason to skip a test that needs these tools, or null if the test can run.</summary>
+    /// <param name="tools">Program names, or paths of files and devices.</param>
     public static string? WhyNot(IEnumerable<string> tools)
     {
         if (Environment.GetEnvironmentVariable("PRYVD_REQUIRE_ALL") == "1")
@@ -16,7 +16,7 @@ internal static class LabNeeds
 
         if (!OperatingSystem.IsLinux() || !Environment.IsPrivilegedProcess)
         {
-            return "faults of network, disk and clock take root on Linux";
+            return "injecting network, disk and clock faults requires root on Linux";
         }
 
         var missing = tools.Where(tool => !IsThere(tool)).ToList();

@@ -4,7 +4,7 @@ using EndToEnd.Harness;
 
 namespace EndToEnd.Faults.Lab;
 
-/// <summary>Hosts in namespaces on a bridge of their own; hosts are numbered from 0, as nodes are.</summary>
+/// <summary>Hosts in network namespaces on a private bridge. Hosts are numbered from 0, like nodes.</summary>
 public sealed class LabNetwork : IDisposable
 {
     private const int PeerPort = 7411;
@@ -19,19 +19,19 @@ public sealed class LabNetwork : IDisposable
         Script("up", Text(hosts));
     }
 
-    /// <summary>A place for a daemon on each host.</summary>
+    /// <summary>The environment for a daemon on each host.</summary>
     public Habitat[] Habitats => [.. Enumerable.Range(0, _hosts).Select(host => HabitatIn($"{_prefix}-{host + 1}", $"10.77.0.{host + 1}"))];
 
     public string Namespace(int host) => $"/run/netns/{_prefix}-{host + 1}";
 
-    /// <summary>A daemon's place in a namespace, at an address there.</summary>
+    /// <summary>Returns the environment for a daemon at an address in a network namespace.</summary>
     public static Habitat HabitatIn(string ns, string address) => new()
     {
         Entrance = ["nsenter", $"--net=/run/netns/{ns}"],
         Listen = new IPEndPoint(IPAddress.Parse(address), PeerPort),
     };
 
-    /// <summary>What <paramref name="from"/> sends does not reach <paramref name="to"/> any more.</summary>
+    /// <summary>Drops all packets from <paramref name="from"/> to <paramref name="to"/>.</summary>
     public void Cut(int from, int to) => Script("cut", Text(from + 1), Text(to + 1));
 
     public void CutBoth(int a, int b)
@@ -48,7 +48,9 @@ public sealed class LabNetwork : IDisposable
         }
     }
 
-    /// <summary>The host loses its power: nothing on it runs any more, and nothing says goodbye.</summary>
+    /// <summary>
+    /// Simulates a power loss: disconnects the host first, so that no connection is closed cleanly, and kills all its processes.
+    /// </summary>
     public void PowerOff(int host)
     {
         PlugOut(host);
@@ -62,14 +64,14 @@ public sealed class LabNetwork : IDisposable
 
     public void PlugIn(int host) => Script("link", Text(host + 1), "up");
 
-    /// <summary>Runs <c>ip</c> on a host, whose way to the others is host0.</summary>
+    /// <summary>Runs <c>ip</c> on a host. The host's interface to the other hosts is host0.</summary>
     public void Ip(int host, params string[] arguments) => Shell.Run("ip", ["-n", $"{_prefix}-{host + 1}", .. arguments]);
 
-    /// <summary>Runs a program on a host; whether it ended well.</summary>
+    /// <summary>Runs a program on a host and returns true if it exited with code 0.</summary>
     public bool Try(int host, string program, params string[] arguments) =>
         Shell.TryRun("nsenter", [$"--net=/run/netns/{_prefix}-{host + 1}", program, .. arguments]).ExitCode == 0;
 
-    /// <summary>The host has these addresses and no others, as after a new lease.</summary>
+    /// <summary>Replaces all addresses of the host, as a new DHCP lease would.</summary>
     public void Readdress(int host, params string[] addresses)
     {
         Ip(host, "addr", "flush", "dev", "host0", "scope", "global");

@@ -1,6 +1,6 @@
 namespace EndToEnd.Faults.Lab;
 
-/// <summary>As <see cref="LabFactAttribute"/>, with several cases.</summary>
+/// <summary>The theory variant of <see cref="LabFactAttribute"/>.</summary>
 public sealed class LabTheoryAttribute : TheoryAttribute
 {
     public LabTheoryAttribute(params string[] tools) => Skip = LabNeeds.WhyNot(tools);

@@ -2,14 +2,14 @@ using System.Diagnostics;
 
 namespace EndToEnd.Faults.Lab;
 
-/// <summary>Runs the small programs that the lab is made of.</summary>
+/// <summary>Runs the helper programs and scripts of the fault-injection tests.</summary>
 internal static class Shell
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     public static string Script(string name) => Path.Combine(AppContext.BaseDirectory, "lab", name);
 
-    /// <summary>Runs it to its end; what it printed.</summary>
+    /// <summary>Runs a program, asserts that it succeeds, and returns its output.</summary>
     public static string Run(string program, params string[] arguments) => Run(Patience, program, arguments);
 
     public static string Run(TimeSpan patience, string program, params string[] arguments)
@@ -33,7 +33,7 @@ internal static class Shell
         if (!process.WaitForExit(patience))
         {
             process.Kill();
-            Assert.Fail($"{program} {string.Join(' ', arguments)} did not end within {patience.TotalSeconds} s");
+            Assert.Fail($"{program} {string.Join(' ', arguments)} did not finish within {patience.TotalSeconds} s");
         }
 
         return (process.ExitCode, output.Result + error.Result);

@@ -3,7 +3,7 @@ using EndToEnd.Harness;
 
 namespace EndToEnd.Faults.Lab;
 
-/// <summary>Hosts in namespaces on a userspace switch that holds frames back, pair by pair.</summary>
+/// <summary>Hosts in network namespaces on a userspace switch that delays frames per pair of hosts.</summary>
 public sealed class SlowNetwork : IDisposable
 {
     private const int Terminate = 15;
@@ -13,8 +13,8 @@ public sealed class SlowNetwork : IDisposable
     private readonly Process _switch;
     private readonly int _hosts;
 
-    /// <param name="hosts">How many.</param>
-    /// <param name="delays">As switch.py takes them: FROM-TO=MILLISECONDS one way, hosts from 1 on.</param>
+    /// <param name="hosts">The number of hosts.</param>
+    /// <param name="delays">One-way delays in the format of switch.py, FROM-TO=MILLISECONDS, with hosts numbered from 1.</param>
     public SlowNetwork(int hosts, params string[] delays)
     {
         _hosts = hosts;

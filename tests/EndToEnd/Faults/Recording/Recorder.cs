@@ -8,8 +8,8 @@ using Node = EndToEnd.Harness.Node;
 namespace EndToEnd.Faults.Recording;
 
 /// <summary>
-/// Clients that read and write without pause at every node and record what they see. A write keeps its request id through all
-/// its tries, also at other nodes. A variable is used for a while and then left for the next, so that each history is short.
+/// Clients that continuously read and write on every node and record the results. A write keeps its request id across all
+/// retries, also on other nodes. Each variable is used only for a while, so that its history stays short.
 /// </summary>
 public sealed class Recorder : IAsyncDisposable
 {
@@ -34,7 +34,7 @@ public sealed class Recorder : IAsyncDisposable
         _running = [.. Enumerable.Range(0, clients).Select(i => Task.Run(() => RunAsync(i, new Random(HashCode.Combine(seed, i)))))];
     }
 
-    /// <summary>What has been recorded so far.</summary>
+    /// <summary>The operations recorded so far.</summary>
     public IReadOnlyList<Seen> History
     {
         get
@@ -56,7 +56,7 @@ public sealed class Recorder : IAsyncDisposable
 
     public static string KeyOf(int key) => $"reg{key:D6}";
 
-    /// <summary>Ends the clients, reads every variable at every node once more, and judges.</summary>
+    /// <summary>Stops the clients, reads every variable on every node once more, and checks the history.</summary>
     public async Task JudgeAsync()
     {
         await StopAsync();
@@ -71,7 +71,7 @@ public sealed class Recorder : IAsyncDisposable
         Verdict.RequireLinearizable(History);
     }
 
-    /// <summary>What was seen, in one line for people.</summary>
+    /// <summary>Returns a one-line summary for the test output.</summary>
     public string Summary()
     {
         var history = History;
@@ -100,7 +100,7 @@ public sealed class Recorder : IAsyncDisposable
         }
     }
 
-    /// <summary>A read that is not answered says nothing and is not recorded.</summary>
+    /// <summary>A read without a response proves nothing and is not recorded.</summary>
     private async Task ReadAsync(int client, int key, Random random)
     {
         var node = _nodes[random.Next(_nodes.Count)];
@@ -163,7 +163,7 @@ public sealed class Recorder : IAsyncDisposable
         }
     }
 
-    /// <summary>What a client must expect of a cluster under faults; anything else is a surprise.</summary>
+    /// <summary>Records any error that a client should not get even from a cluster under faults.</summary>
     private async Task OnFailureAsync(RpcException failure)
     {
         if (!LostCall.Is(failure) && failure.StatusCode is not (StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled or StatusCode.Aborted or StatusCode.FailedPrecondition))
@@ -189,7 +189,10 @@ public sealed class Recorder : IAsyncDisposable
         }
     }
 
-    /// <summary>Versions count the writes that took effect: all that were acknowledged, and of the others none twice.</summary>
+    /// <summary>
+    /// Checks that every acknowledged write took effect and that no write took effect twice. A variable's version counts its
+    /// applied writes.
+    /// </summary>
     private void RequireEachOnce()
     {
         foreach (var register in History.GroupBy(s => s.Key))

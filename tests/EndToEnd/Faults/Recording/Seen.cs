@@ -1,11 +1,11 @@
 namespace EndToEnd.Faults.Recording;
 
-/// <summary>One operation on a variable as its client saw it; times are the stopwatch's.</summary>
+/// <summary>One operation on a variable as its client observed it. Times are stopwatch timestamps.</summary>
 /// <param name="Key">The variable's number.</param>
-/// <param name="IsWrite">Whether <paramref name="Value"/> was written; it was read otherwise.</param>
-/// <param name="Value">No two writes have the same; 0 is what nobody has written yet.</param>
-/// <param name="Version">Of the variable by this write, or as read; null when no answer came.</param>
-/// <param name="Begin">When it was asked for.</param>
-/// <param name="End">When its answer came; <see cref="long.MaxValue"/> when none did.</param>
-/// <param name="Client">Who asked whom, for people.</param>
+/// <param name="IsWrite">True if <paramref name="Value"/> was written, false if it was read.</param>
+/// <param name="Value">Unique for each write. 0 means that the variable was never written.</param>
+/// <param name="Version">The version that was written or read, or null if there was no response.</param>
+/// <param name="Begin">When the request was sent.</param>
+/// <param name="End">When the response arrived, or <see cref="long.MaxValue"/> if there was none.</param>
+/// <param name="Client">The client and the node, for failure messages.</param>
 public sealed record Seen(int Key, bool IsWrite, long Value, long? Version, long Begin, long End, string Client);

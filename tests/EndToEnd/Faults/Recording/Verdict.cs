@@ -3,8 +3,8 @@ using Simulation;
 namespace EndToEnd.Faults.Recording;
 
 /// <summary>
-/// Judges what clients saw. Versions, which writes and reads bring along, tie the operations together before the search: a
-/// write replaced what has the version before, and a write without an answer had happened when someone saw its version.
+/// Checks the clients' history for linearizability. Versions constrain the operations before the search: a write replaced the
+/// value of the previous version, and an unanswered write had completed by the time any client saw its version.
 /// </summary>
 internal static class Verdict
 {
@@ -19,7 +19,7 @@ internal static class Verdict
         }
     }
 
-    /// <summary>The operations of one register for the checker.</summary>
+    /// <summary>Converts the history of one register to the checker's operations.</summary>
     public static IReadOnlyList<Operation> Operations(IReadOnlyList<Seen> register)
     {
         var values = new Dictionary<long, long> { [0] = 0 };

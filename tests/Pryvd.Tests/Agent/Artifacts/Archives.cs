@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Pryvd.Tests.Agent.Artifacts;
 
-/// <summary>Archives for tests, good and hostile.</summary>
+/// <summary>Builds valid and malicious archives for tests.</summary>
 internal static class Archives
 {
     public static byte[] TarGz(params TarEntry[] entries) => Gzip(Tar(entries));

@@ -16,7 +16,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Artifacts;
 
-/// <summary>An artifact is given once and taken from peers, whatever becomes of some of them (R1, R2); over real HTTP/2.</summary>
+/// <summary>R1, R2: an artifact is uploaded once and fetched from peers over real HTTP/2, even if some peers fail.</summary>
 public sealed class ArtifactFetchTests : IDisposable
 {
     private static readonly byte[] Content = Archives.TarGz(Archives.File("bin/tool", "#!/bin/sh\nexit 0\n", 0b111_101_101), Archives.File("random", Convert.ToBase64String(RandomNumberGenerator.GetBytes(2 << 20))));
@@ -57,7 +57,7 @@ public sealed class ArtifactFetchTests : IDisposable
         Assert.Equal(Content, await File.ReadAllBytesAsync(path));
         Assert.InRange(good.Offsets.Single(), 1, Content.Length);
 
-        // One that sends something else is found out, and the next is asked for the whole.
+        // A peer that sends wrong data is detected, and the download restarts from the beginning with the next peer.
         using var another = new ArtifactFetcher(new ArtifactStore(_folder.In("another"), 1 << 30, _ => true), _ => [lying.Peer, good.Peer]);
         Assert.Equal(Content, await File.ReadAllBytesAsync(await another.FetchAsync(Reference, () => { }, CancellationToken.None)));
         Assert.Equal(0, good.Offsets.Last());
@@ -108,7 +108,7 @@ public sealed class ArtifactFetchTests : IDisposable
         Assert.Equal("once\n", await File.ReadAllTextAsync(Path.Combine(self.Paths.Version(key), "made")));
         Assert.Equal("n1\n", await File.ReadAllTextAsync(Path.Combine(self.Paths.Logs, "core/prepare-1-1.log")));
 
-        foreach (var (script, why) in new[] { ("exit 3", "exit code 3"), ("sleep 100", "did not end within 300 ms") })
+        foreach (var (script, why) in new[] { ("exit 3", "exited with code 3"), ("sleep 100", "did not finish within 300 ms") })
         {
             var bad = spec with { Prepare = [new PrepareStep(["sh", "-c", script], 300)] };
             var failed = await Assert.ThrowsAsync<ArtifactException>(() => maker.MakeAsync(VersionKey.Of(Make.Assignment(Make.Core0, 1, bad, 2)), bad, Configuration.None, _ => { }, CancellationToken.None));
@@ -121,7 +121,7 @@ public sealed class ArtifactFetchTests : IDisposable
         Assert.Equal(2, Directory.GetDirectories(Path.Combine(self.Paths.Versions, "core")).Length);
     }
 
-    /// <summary>The former version runs on until the next one is ready.</summary>
+    /// <summary>The previous version keeps running until the next one is ready.</summary>
     [Theory]
     [InlineData("/usr/bin/pyton3", false)]
     [InlineData("${PRYVD_DATA}/bin/tool", true)]
@@ -215,7 +215,7 @@ public sealed class ArtifactFetchTests : IDisposable
         }
     }
 
-    /// <summary>The process is gone after so many bytes.</summary>
+    /// <summary>Simulates a peer that dies after sending the given number of bytes.</summary>
     private sealed class DyingWriter(IServerStreamWriter<ArtifactPiece> inner, int bytes, ServerCallContext context) : IServerStreamWriter<ArtifactPiece>
     {
         private int _sent;

@@ -4,7 +4,9 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Artifacts;
 
-/// <summary>The store keeps what is whole, makes room within its bound, and says what is wrong (R2, invariant 10).</summary>
+/// <summary>
+/// R2, invariant 10: the store keeps only complete artifacts, evicts to stay within its limit, and reports errors.
+/// </summary>
 public sealed class ArtifactStoreTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -10,7 +10,9 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Artifacts;
 
-/// <summary>An unpacked version that its user prepares is given to that user when root has done its work there.</summary>
+/// <summary>
+/// An unpacked version is handed over to the user who runs its prepare steps only after root has finished working in it.
+/// </summary>
 public sealed class PreparedFolderTests : IDisposable
 {
     private const int Folders = 20;

@@ -5,7 +5,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Artifacts;
 
-/// <summary>Archives are laid out as they were made, and hostile ones leave no trace outside their folder (R1).</summary>
+/// <summary>R1: archives are unpacked faithfully, and malicious archives write nothing outside their folder.</summary>
 public sealed class UnpackerTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -18,19 +18,19 @@ public sealed class UnpackerTests : IDisposable
         { "link", Archives.TarGz(Archives.Link("out", "/etc")) },
         { "leads out", Archives.TarGz(Archives.Link("out", "..")) },
         { "leads out", Archives.TarGz(Archives.Folder("a"), Archives.Link("a/out", "../../x")) },
-        { "climbs in its middle", Archives.TarGz(Archives.Folder("top"), Archives.Folder("a/b"), Archives.Link("a/b/d", "../../top"), Archives.Link("e", "a/b/d/../../..")) },
-        { "no folder", Archives.TarGz(Archives.Link("dir", "."), Archives.File("dir/through")) },
+        { "has '..' in the middle", Archives.TarGz(Archives.Folder("top"), Archives.Folder("a/b"), Archives.Link("a/b/d", "../../top"), Archives.Link("e", "a/b/d/../../..")) },
+        { "is not a folder", Archives.TarGz(Archives.Link("dir", "."), Archives.File("dir/through")) },
         { "another entry", Archives.TarGz(Archives.Link("f", "g"), Archives.File("f")) },
         { "another entry", Archives.TarGz(Archives.File("f"), Archives.Link("f", "g")) },
         { "hard link", Archives.TarGz(Archives.File("same"), Archives.HardLink("./same", "same")) },
-        { "no folder", Archives.TarGz(Archives.File("a"), Archives.File("a/b")) },
+        { "is not a folder", Archives.TarGz(Archives.File("a"), Archives.File("a/b")) },
         { "absolute", Archives.TarGz(Archives.HardLink("h", "/etc/passwd")) },
         { "hard link", Archives.TarGz(Archives.HardLink("h", "later"), Archives.File("later")) },
         { "hard link", Archives.TarGz(Archives.Link("l", "x"), Archives.HardLink("h", "l")) },
         { "CharacterDevice", Archives.TarGz(Archives.Special(TarEntryType.CharacterDevice, "null")) },
         { "BlockDevice", Archives.TarGz(Archives.Special(TarEntryType.BlockDevice, "sda")) },
         { "Fifo", Archives.TarGz(Archives.Special(TarEntryType.Fifo, "pipe")) },
-        { "come out of", Archives.TarGz(Archives.Zeros("bomb", 3 << 20)) },
+        { "unpacks to more than", Archives.TarGz(Archives.Zeros("bomb", 3 << 20)) },
         { "entries", Archives.TarGz([.. Enumerable.Range(0, 101).Select(i => Archives.File($"f{i}", ""))]) },
         { "deeper", Archives.TarGz(Archives.File(string.Concat(Enumerable.Repeat("d/", 70)) + "f")) },
         { "control", Archives.TarGz(Archives.File("a\u0007b")) },
@@ -46,7 +46,7 @@ public sealed class UnpackerTests : IDisposable
         { "backslash", Archives.Zip(("..\\evil", "x", 0)) },
         { "link", Archives.Zip(("out", "/etc/passwd", 0xA1FF)) },
         { "not a file", Archives.Zip(("pipe", "", 0x11FF)) },
-        { "come out of", Archives.Zip(("bomb", new string('0', 3 << 20), 0)) },
+        { "unpacks to more than", Archives.Zip(("bomb", new string('0', 3 << 20), 0)) },
         { "damaged", [.. Archives.Zip(("a", "x", 0)).Take(40)] },
     };
 
@@ -76,7 +76,7 @@ public sealed class UnpackerTests : IDisposable
         Assert.Equal("#!", File.ReadAllText(Path.Combine(target, "bin/second")));
     }
 
-    /// <summary>So does tar, which adds a changed file to the end.</summary>
+    /// <summary>This matches tar, which appends a changed file to the end of the archive.</summary>
     [Fact]
     public void Of_a_file_that_is_there_twice_the_last_one_counts() =>
         Assert.Equal("new", File.ReadAllText(Path.Combine(Unpack(Archives.TarGz(Archives.File("same", "older"), Archives.File("./same", "new")), ArtifactFormat.TarGz), "same")));

@@ -4,13 +4,15 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Artifacts;
 
-/// <summary>An unpacked version stays as long as it may come back, and then takes no longer than a restart.</summary>
+/// <summary>
+/// An unpacked version is kept while a rollback may need it, so that the rollback takes no longer than a restart.
+/// </summary>
 public sealed class VersionFoldersTests : IDisposable
 {
     private static readonly VersionKey First = new("core", 1, "aaaa");
     private static readonly VersionKey Second = new("core", 2, "bbbb");
 
-    /// <summary>What the first one is when it comes back.</summary>
+    /// <summary>The version that a rollback to the first version creates: a new number with the same content.</summary>
     private static readonly VersionKey Third = new("core", 3, "aaaa");
 
     private readonly TemporaryFolder _folder = new();

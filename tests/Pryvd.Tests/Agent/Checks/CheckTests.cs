@@ -21,7 +21,9 @@ using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Agent.Checks;
 
-/// <summary>Checks are made against real sockets, HTTP and gRPC servers and commands; only turns are told (H1).</summary>
+/// <summary>
+/// H1: health checks against real sockets, HTTP and gRPC servers, and commands. Only changes of health are reported.
+/// </summary>
 public sealed class CheckTests
 {
     private const string Here = "127.0.0.1";
@@ -107,7 +109,7 @@ public sealed class CheckTests
 
     [Theory]
     [InlineData("exit 0", null)]
-    [InlineData("exit 7", "the command ended with exit code 7")]
+    [InlineData("exit 7", "the command exited with code 7")]
         [InlineData("head -c 10000000 /dev/zero", null)]
     [InlineData("test \"$WHO\" = me && test ${WHO} = me", null)]
     public async Task A_command_is_well_when_it_ends_with_0_in_time(string script, string? problem)
@@ -117,11 +119,11 @@ public sealed class CheckTests
         Assert.Equal(problem, await Probes.LookAsync(check, Target(1), CancellationToken.None));
     }
 
-    /// <summary>An exit code alone says little.</summary>
+    /// <summary>An exit code alone is not informative.</summary>
     [Theory]
     [InlineData("echo looks; echo no route to db for hunter2 >&2; echo; exit 3", "no route to db for ${var.key}")]
     [InlineData("echo all is well", null)]
-    [InlineData("exit 3", "the command ended with exit code 3")]
+    [InlineData("exit 3", "the command exited with code 3")]
     public async Task A_command_that_fails_is_quoted_with_its_last_line_and_without_secrets(string script, string? problem)
     {
         var check = Check(CheckKind.Command) with { Command = ["sh", "-c", script] };
@@ -137,7 +139,7 @@ public sealed class CheckTests
     {
         var check = Check(CheckKind.Command) with { Command = ["sh", "-c", "sleep 1000"], TimeoutMs = 500 };
 
-        Assert.Equal("the command did not end within 500 ms", await Probes.LookAsync(check, Target(1), CancellationToken.None));
+        Assert.Equal("the command did not finish within 500 ms", await Probes.LookAsync(check, Target(1), CancellationToken.None));
     }
 
     [Fact]
@@ -259,7 +261,7 @@ public sealed class CheckTests
         return app;
     }
 
-    /// <summary>Runs commands of checks, and nothing else.</summary>
+    /// <summary>A driver that only runs check commands.</summary>
     private sealed class SilentEngine : IDriver
     {
         private int _calls;

@@ -6,8 +6,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Tests.Agent.Core;
 
 /// <summary>
-/// Whatever comes in whatever order, an instance never runs twice, nothing older than what was obeyed is started, and when the trouble
-/// ends exactly what is ordered runs, and then the agent is silent (R8, invariants 7 and 9).
+/// R8, invariants 7 and 9: for any sequence of events, an instance never runs twice and no assignment older than an accepted one
+/// is started. Once the faults end, exactly the assigned instances run and the agent logs nothing more.
 /// </summary>
 public sealed class AgentCoreProperties
 {

@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Core;
 
-/// <summary>One node's agent, without a machine (R1, R8, H5, invariants 7, 9 and 11).</summary>
+/// <summary>One node's agent on a simulated machine (R1, R8, H5, invariants 7, 9 and 11).</summary>
 public sealed class AgentCoreTests
 {
     private static readonly InstanceId Core0 = Make.Core0;
@@ -61,7 +61,7 @@ public sealed class AgentCoreTests
 
         Assert.Equal(InstanceState.Healthy, world.Status(other)!.State);
         Assert.Equal(InstanceState.Failed, world.Status(faulty)!.State);
-        Assert.StartsWith("a fault in pryvd: ", world.Status(faulty)!.Detail, StringComparison.Ordinal);
+        Assert.StartsWith("internal error in pryvd: ", world.Status(faulty)!.Detail, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -176,7 +176,7 @@ public sealed class AgentCoreTests
         world.Hear(new AgentEvent.CheckTurned(Core0, run, Healthy: false, "check alive: no"));
         Assert.Equal(InstanceState.Unhealthy, world.Status(Core0)!.State);
 
-        // Without checks it is well as long as it lives, also after a restart of the daemon.
+        // Without checks, an instance is healthy while it runs, also after a restart of the daemon.
         world.Order(Core0, (old, _) => old! with { SpecVersion = 3, Spec = old.Spec with { Checks = [] } });
         world.RestartDaemon();
         world.Live(5_000);
@@ -271,7 +271,7 @@ public sealed class AgentCoreTests
         world.Order(Core0, (_, _) => order);
         world.Live(10_000);
         Assert.Equal(run, world.Run(Core0));
-        Assert.Contains(world.Said, s => s.Contains("stay as they are", StringComparison.Ordinal));
+        Assert.Contains(world.Said, s => s.Contains("are left unchanged", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Core;
 
-/// <summary>R6: what the agent's core does with the variables that an instance is configured with.</summary>
+/// <summary>R6: how the agent's core handles the variables that configure an instance.</summary>
 public sealed class ConfiguredInstanceTests
 {
     private static readonly InstanceId Core0 = Make.Core0;

@@ -2,7 +2,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Core;
 
-/// <summary>A node that lost its data, or a machine that took another's name: what was ordered of its former life (invariants 7 and 11).</summary>
+/// <summary>
+/// Invariants 7 and 11: a node that lost its data, or a machine that took over another's name, handles the assignments from
+/// before.
+/// </summary>
 public sealed class FormerLifeTests
 {
     private static readonly InstanceId Core0 = Make.Core0;
@@ -87,7 +90,7 @@ public sealed class FormerLifeTests
         var (order, newest) = (world.Orders[Core0], world.Applied);
         Assert.True(order.HomeMade);
 
-        // All is lost, and the log is read from its beginning: there the home was not made yet.
+        // The node loses everything and replays the log from the start, to a point where the home was not yet created.
         world.LoseData();
         world.FoldersMade.Clear();
         world.Order(Core0, (_, _) => order with { HomeMade = false });
@@ -120,7 +123,7 @@ public sealed class FormerLifeTests
         Assert.Equal([false, true], world.FoldersMade.Select(made => made.HomeMade));
     }
 
-    /// <summary>A node that has held a leased instance for longer than any lease is good.</summary>
+    /// <summary>Returns a node that has run a leased instance for longer than one lease period.</summary>
     private static World Leased()
     {
         var world = Make.Running(Make.Spec("core", leased: true));

@@ -3,7 +3,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Core;
 
-/// <summary>S9: data that came back from a copy serves nobody before people who have left are deleted there.</summary>
+/// <summary>
+/// S9: an instance whose data was restored from a copy does not serve until the data of removed users is deleted from it.
+/// </summary>
 public sealed class FormerUsersTests
 {
     private readonly World _world = new() { HasFormerUsers = true };
@@ -48,7 +50,9 @@ public sealed class FormerUsersTests
         Assert.Equal((InstanceState.Healthy, 3, 1), (State, _world.Deletions, _world.Starts.Count));
     }
 
-    /// <summary>Somebody else has the name by now. Without the hook nobody could delete that.</summary>
+    /// <summary>
+    /// The name now belongs to a new user. Without a delete hook the old data cannot be deleted, so the instance keeps serving.
+    /// </summary>
     [Fact]
     public void S9_an_instance_that_serves_already_is_held_back_until_they_are_deleted()
     {

@@ -5,7 +5,7 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Agent.Core;
 
-/// <summary>R5: the version before stays unpacked until the new one is well.</summary>
+/// <summary>R5: the previous version stays unpacked until the new one is healthy.</summary>
 public sealed class FormerVersionsTests
 {
     private static readonly ComponentSpec First = MakeRunning.Spec("core") with { User = "first", Update = UpdatePolicy.Default };

@@ -8,7 +8,7 @@ using Pryvd.Tests.Agent.Drivers;
 
 namespace Pryvd.Tests.Agent.Core;
 
-/// <summary>Instances start as programs that somebody starts on the machine.</summary>
+/// <summary>Instances get the same environment as a program that is started from a login on the machine.</summary>
 public sealed class LoginTests
 {
     [Fact]

@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Core;
 
-/// <summary>Invariant 11: what has lost its data is not started, and goes on when the data is back.</summary>
+/// <summary>Invariant 11: an instance that has lost its data is not started until the data is back.</summary>
 public sealed class LostHomeTests
 {
     [Theory]
@@ -47,7 +47,9 @@ public sealed class LostHomeTests
         Assert.Single(world.Starts);
     }
 
-    /// <summary>It may be removed before it ever starts here, and its data is then looked for where its home is.</summary>
+    /// <summary>
+    /// The instance may be removed before it ever starts on this node, and its data must then be found at the home's path.
+    /// </summary>
     [Fact]
     public void Invariant_11_data_that_a_job_has_brought_becomes_the_home_also_while_the_instance_is_stopped()
     {

@@ -3,7 +3,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Core;
 
-/// <summary>Invariant 9: a machine that goes down stops its instances as their files say, and says so first.</summary>
+/// <summary>
+/// Invariant 9: a machine that shuts down notifies the cluster first, and then stops its instances as their component files
+/// specify.
+/// </summary>
 public sealed class MachineEndTests
 {
     private static readonly InstanceId Core0 = Make.Core0;
@@ -49,7 +52,7 @@ public sealed class MachineEndTests
 
         world.Live(3_000);
         Assert.Null(world.Run(Core0));
-        Assert.True(world.Core.HasEnded, $"it has not ended {world.Now - began} ms after the machine was to end");
+        Assert.True(world.Core.HasEnded, $"the agent has not finished {world.Now - began} ms after the shutdown began");
     }
 
     [Fact]

@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Core;
 
-/// <summary>Orders for tests.</summary>
+/// <summary>Creates specs, assignments and simulated nodes for tests.</summary>
 internal static class Make
 {
     public static readonly InstanceId Core0 = new("core", 0);
@@ -33,7 +33,7 @@ internal static class Make
         Changed = new LogIndex(generation),
     };
 
-    /// <summary>A node that runs core/0 and has said that it is healthy.</summary>
+    /// <summary>Returns a node that runs core/0 and has reported it as healthy.</summary>
     public static World Running(ComponentSpec? spec = null)
     {
         var world = new World();

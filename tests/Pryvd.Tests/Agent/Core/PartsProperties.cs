@@ -7,8 +7,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Tests.Agent.Core;
 
 /// <summary>
-/// Whatever becomes of a component with parts: nothing of one version starts beside another one, what its node calls stopped does not run, and in the
-/// end exactly what is ordered runs (invariants 7 and 9).
+/// Invariants 7 and 9 for a component with parts: for any sequence of events, parts of different versions never run together, an
+/// instance reported as stopped has no running part, and in the end exactly the assigned parts run.
 /// </summary>
 public sealed class PartsProperties
 {
@@ -70,7 +70,7 @@ public sealed class PartsProperties
         }
     }
 
-    /// <summary>As a leader sees it.</summary>
+    /// <summary>Returns true if a leader would consider the instance stopped.</summary>
     private static bool IsStopped(World world, Assignment order)
     {
         var status = world.State().Recorded.Values.FirstOrDefault();

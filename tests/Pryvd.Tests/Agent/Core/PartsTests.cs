@@ -5,7 +5,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Core;
 
-/// <summary>Several programs that make up one instance: they wait for each other, and the cluster hears of them as of one.</summary>
+/// <summary>
+/// An instance that consists of several parts. The parts wait for each other and are reported to the cluster as one instance.
+/// </summary>
 public sealed class PartsTests
 {
     private static readonly InstanceId Core0 = Make.Core0;
@@ -46,7 +48,9 @@ public sealed class PartsTests
         Assert.False(RunOnce.IsOf(App()));
     }
 
-    /// <summary>Invariant 7: a leader that reads nothing of it would take it for stopped, and could give it to another node.</summary>
+    /// <summary>
+    /// Invariant 7: without a report, the leader would consider the instance stopped and could assign it to another node.
+    /// </summary>
     [Fact]
     public void What_still_runs_of_a_former_order_is_reported_although_the_new_one_never_ran()
     {
@@ -81,7 +85,7 @@ public sealed class PartsTests
         Assert.Equal(InstanceState.Stopped, Recorded(world).State);
     }
 
-    /// <summary>Otherwise nobody takes it for stopped, and it is never deleted or moved.</summary>
+    /// <summary>Otherwise the leader never considers the instance stopped, and it can never be deleted or moved.</summary>
     [Fact]
     public void All_is_told_of_an_instance_that_stops_after_an_update_of_one_of_its_parts()
     {
@@ -94,7 +98,7 @@ public sealed class PartsTests
         Assert.Empty(world.Reports[^1].Statuses);
     }
 
-    /// <summary>Engines take a second to say how a container has ended.</summary>
+    /// <summary>Container engines take about a second to report a container's exit status.</summary>
     [Fact]
     public void Nobody_waits_for_the_word_of_an_engine_about_a_program_that_has_ended()
     {
@@ -112,7 +116,7 @@ public sealed class PartsTests
         var world = Running();
         world.Crash(world.Run(Part("db"))!, 1);
         world.Live(100);
-        Assert.Contains("db: it ended by itself with exit code 1", Recorded(world).Detail, StringComparison.Ordinal);
+        Assert.Contains("db: it exited with code 1", Recorded(world).Detail, StringComparison.Ordinal);
 
         world.Live(10_000);
         Assert.Equal("core/0/db", world.Starts[^1].Instance.ToString());
@@ -120,7 +124,9 @@ public sealed class PartsTests
         Assert.Equal(InstanceState.Healthy, Recorded(world).State);
     }
 
-    /// <summary>The cluster has one status for all parts, from which each takes what its daemon has not seen.</summary>
+    /// <summary>
+    /// The cluster stores one status for all parts. After a daemon restart, each part recovers its own state from that status.
+    /// </summary>
     [Fact]
     public void One_that_waits_for_another_that_gave_up_has_not_given_up_and_the_status_names_each_once()
     {
@@ -131,7 +137,7 @@ public sealed class PartsTests
         world.Live(5_000);
         world.Crash(world.Run(Part("migration"))!, 4);
         world.Live(5_000);
-        var said = (InstanceState.GaveUp, "migration: it ended by itself with exit code 4; seed: waits until migration is done");
+        var said = (InstanceState.GaveUp, "migration: it exited with code 4; seed: waits until migration is done");
         Assert.Equal(said, Recorded(world));
 
         world.Crash(world.Run(Part("db"))!, 1);
@@ -156,7 +162,7 @@ public sealed class PartsTests
         Assert.Empty(world.Restarts);
     }
 
-    /// <summary>More workers are no more databases, and no reason to restart one.</summary>
+    /// <summary>Adding workers neither adds a database nor restarts it.</summary>
     [Fact]
     public void Several_programs_of_a_part_come_and_go_while_all_others_run_on()
     {
@@ -222,7 +228,7 @@ public sealed class PartsTests
         Assert.NotEmpty(world.Alive);
     }
 
-    /// <summary>R14: a database does not stop because the program beside it has a new version.</summary>
+    /// <summary>R14: a database part does not stop because another part has a new version.</summary>
     [Fact]
     public void Those_that_a_new_version_leaves_as_they_are_run_on()
     {
@@ -234,7 +240,7 @@ public sealed class PartsTests
         Assert.Equal((db, InstanceState.Healthy), (world.Run(Part("db"))!.Run, Recorded(world).State));
         Assert.Equal(2, world.State().Recorded[Part("web")].SpecVersion);
 
-        // The version before comes back, seen by a daemon that has just started.
+        // Roll back right after a daemon restart.
         world.RestartDaemon();
         world.Order(Core0, (held, _) => held! with { Spec = App(), SpecVersion = 3, RunVersion = 1, Unchanged = RunPart.Unchanged(held, App(), 1) });
         world.Live(10_000);
@@ -262,13 +268,13 @@ public sealed class PartsTests
         Assert.Equal(["core/0/web"], world.Starts.Skip(2).Select(start => start.Instance.ToString()));
         Assert.Equal((InstanceState.Healthy, ""), Recorded(world));
 
-        // Whoever asks for a restart means all of it.
+        // A restart that a user requests applies to all parts.
         world.Order(Core0, (held, index) => held! with { Restart = index, RestartsChanged = false });
         world.Live(5_000);
         Assert.Equal(5, world.Starts.Count);
     }
 
-    /// <summary>Invariant 7: whoever takes the instance over, or its data, waits for that.</summary>
+    /// <summary>Invariant 7: a node that takes over the instance or its data waits until the instance has stopped.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

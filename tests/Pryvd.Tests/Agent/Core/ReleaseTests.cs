@@ -2,7 +2,10 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Core;
 
-/// <summary>R14: the hook <c>release</c> runs in a new version while the former one goes on, which stays when the hook fails.</summary>
+/// <summary>
+/// R14: the <c>release</c> hook of a new version runs while the previous version keeps running. If the hook fails, the previous
+/// version stays.
+/// </summary>
 public sealed class ReleaseTests
 {
     private static readonly InstanceId Core0 = Make.Core0;

@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Core;
 
-/// <summary>H3, H4: how copies of an instance follow a primary on their nodes, and how one becomes it.</summary>
+/// <summary>H3, H4: how the copies of an instance follow a primary, and how a follower becomes the primary.</summary>
 public sealed class ReplicaTests
 {
     private const string Following = "follower of core/0.1 7 10.0.0.2 ";
@@ -131,7 +131,9 @@ public sealed class ReplicaTests
         Assert.Equal("follower", world.Starts[^1].Environment["PRYVD_ROLE"]);
     }
 
-    /// <summary>After a power cut the node of the primary may never come back: the copies that are left have to run to say how far they are.</summary>
+    /// <summary>
+    /// After a power cut, the primary's node may never return. The remaining copies must run to report their positions.
+    /// </summary>
     [Fact]
     public void A_follower_starts_without_its_primary_with_what_it_copied_before()
     {

@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Core;
 
-/// <summary>What runs once is done when it ends with exit code 0, and is started again for nothing but a new order.</summary>
+/// <summary>A run-once instance is done when it exits with code 0, and only a changed assignment starts it again.</summary>
 public sealed class RunOnceTests
 {
     private static readonly InstanceId Core0 = Make.Core0;
@@ -84,7 +84,7 @@ public sealed class RunOnceTests
         Assert.Equal(2, world.Starts.Count);
         world.Crash(world.Run(Core0)!, 3);
         world.Live(60_000);
-        Assert.Equal((2, InstanceState.GaveUp, "it ended by itself with exit code 3"), (world.Starts.Count, world.Status(Core0)!.State, world.Status(Core0)!.Detail));
+        Assert.Equal((2, InstanceState.GaveUp, "it exited with code 3"), (world.Starts.Count, world.Status(Core0)!.State, world.Status(Core0)!.Detail));
 
         world.RestartDaemon();
         world.Live(60_000);
@@ -109,7 +109,7 @@ public sealed class RunOnceTests
         world.Order(Core0, (held, _) => held! with { Restart = 1 });
         while (world.Do(1))
         {
-            // Of two things to do the later first: the report goes out before the folder is made.
+            // Run the later of two pending effects first, so that the report is sent before the folder is created.
         }
 
         world.Live(5_000);

@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Core;
 
-/// <summary>H5: an instance that crashes, does not start, or is unhealthy by its checks.</summary>
+/// <summary>H5: an instance that crashes, fails to start, or fails its health checks.</summary>
 public sealed class UnwellInstanceTests
 {
     private static readonly InstanceId Core0 = Make.Core0;
@@ -24,10 +24,10 @@ public sealed class UnwellInstanceTests
         }
 
         Assert.Equal(InstanceState.CrashLoop, world.Status(Core0)!.State);
-        Assert.Contains("exit code 3", world.Status(Core0)!.Detail, StringComparison.Ordinal);
+        Assert.Contains("exited with code 3", world.Status(Core0)!.Detail, StringComparison.Ordinal);
         Assert.InRange(world.Starts.Count, 15, 30);
 
-        // The first crashes are said one by one, the loop once.
+        // The first crashes are reported individually, and the crash loop only once.
         Assert.InRange(world.Reports.Skip(before).Sum(r => r.Statuses.Count), 2, 15);
     }
 
@@ -39,14 +39,16 @@ public sealed class UnwellInstanceTests
         world.Live(9_000);
         world.Crash(world.Run(Core0)!, 3);
         world.Live(9_000);
-        Assert.Equal(["core/0 it ended by itself with exit code 3", "core/0 it ended by itself with exit code 3"], world.Restarts);
+        Assert.Equal(["core/0 it exited with code 3", "core/0 it exited with code 3"], world.Restarts);
 
         world.Order(Core0, (order, index) => order! with { Restart = order.Restart + 1, Changed = new Pryv.Consensus.LogIndex(index) });
         world.Live(9_000);
         Assert.Equal((4, 2), (world.Starts.Count, world.Restarts.Count));
     }
 
-    /// <summary>An engine may take long to create a container; that is no time of its program.</summary>
+    /// <summary>
+    /// An engine may take long to create a container, and that time must not count against the program's startup time.
+    /// </summary>
     [Fact]
     public void Checks_begin_when_a_container_runs()
     {
@@ -99,7 +101,7 @@ public sealed class UnwellInstanceTests
         }
     }
 
-    /// <summary>Each such run takes as long as a start may take, so there are never many within a window.</summary>
+    /// <summary>Each such run lasts for the whole startup timeout, so the crash window never contains many of them.</summary>
     [Fact]
     public void H5_what_never_passes_its_checks_is_a_crash_loop_after_the_second_run_and_until_it_passes()
     {
@@ -128,7 +130,7 @@ public sealed class UnwellInstanceTests
         world.Hear(new AgentEvent.CheckTurned(Core0, run.Run, false, "connection refused"));
         world.Crash(run, 7);
 
-        Assert.Equal((InstanceState.Backoff, "it ended by itself with exit code 7"), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
+        Assert.Equal((InstanceState.Backoff, "it exited with code 7"), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
     }
 
     [Fact]
@@ -192,7 +194,7 @@ public sealed class UnwellInstanceTests
         world = Make.Running();
         world.Crash(world.Run(Core0)!, 3);
         world.Live(5_000);
-        Assert.Contains(world.Reports.SelectMany(report => report.Statuses), status => status is { State: "starting", Detail: "the last run failed: it ended by itself with exit code 3" });
+        Assert.Contains(world.Reports.SelectMany(report => report.Statuses), status => status is { State: "starting", Detail: "the last run failed: it exited with code 3" });
         Assert.Equal("", world.Status(Core0)!.Detail);
         world.Order(Core0, (old, index) => old! with { Restart = index });
         world.Reports.Clear();
@@ -211,7 +213,7 @@ public sealed class UnwellInstanceTests
         world.Live(5_000);
 
         Assert.Equal(
-            (InstanceState.Starting, "the last run failed: it ended by itself with exit code 3; its checks have not passed yet"), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
+            (InstanceState.Starting, "the last run failed: it exited with code 3; its checks have not passed yet"), (world.Status(Core0)!.State, world.Status(Core0)!.Detail));
 
         world.Hear(new AgentEvent.CheckTurned(Core0, world.Run(Core0)!.Run, false, "connection refused"));
         world.Live(5_000);
@@ -229,7 +231,7 @@ public sealed class UnwellInstanceTests
         world.Live(5_000);
 
         Assert.Equal(InstanceState.Backoff, world.Status(Core0)!.State);
-        Assert.Contains("exit code 7", world.Status(Core0)!.Detail, StringComparison.Ordinal);
+        Assert.Contains("exited with code 7", world.Status(Core0)!.Detail, StringComparison.Ordinal);
     }
 
     [Fact]

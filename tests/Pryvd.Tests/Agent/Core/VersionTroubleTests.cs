@@ -3,7 +3,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Core;
 
-/// <summary>R1, H5: how often what fails is tried again.</summary>
+/// <summary>R1, H5: how often a failed installation of a version is retried.</summary>
 public sealed class VersionTroubleTests
 {
     private const int TriesOfPrepare = 5;
@@ -17,7 +17,7 @@ public sealed class VersionTroubleTests
         Assert.Equal(TriesOfPrepare, world.VersionTries);
         Assert.Equal(InstanceState.Failed, world.Status(Core0)!.State);
         Assert.StartsWith("step 1 hangs", world.Status(Core0)!.Detail, StringComparison.Ordinal);
-        Assert.Contains("not tried again by itself", world.Status(Core0)!.Detail, StringComparison.Ordinal);
+        Assert.Contains("will not be retried automatically", world.Status(Core0)!.Detail, StringComparison.Ordinal);
         Assert.Empty(world.Starts);
 
         world.VersionFault = null;

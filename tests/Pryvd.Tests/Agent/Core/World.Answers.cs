@@ -7,7 +7,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Core;
 
-/// <content>What becomes of the things that the agent asks for.</content>
+/// <summary>&lt;content>Simulates the effects that the agent requests.&lt;/content></summary>
 internal sealed partial class World
 {
     private void End(DriverInstance run, RunEnd end)

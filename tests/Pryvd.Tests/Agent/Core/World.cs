@@ -9,8 +9,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Tests.Agent.Core;
 
 /// <summary>
-/// A node without a machine: a driver that is a list, a leader that grants what is claimed, work that ends when the test says so. It
-/// counts as broken whatever must never be asked of a real one.
+/// A simulated node. The driver is a list of runs, the leader grants every valid lease claim, and effects complete when the test
+/// says so. It fails the test on any request that a real node must never get.
 /// </summary>
 internal sealed partial class World
 {
@@ -28,7 +28,7 @@ internal sealed partial class World
 
     public World()
     {
-        // A node is given nothing before its leader has heard of it.
+        // A node gets no assignments before it has reported to the leader.
         _core = NewCore();
         Apply();
         DoAll();
@@ -38,7 +38,7 @@ internal sealed partial class World
 
     public long Applied { get; set; } = 100;
 
-    /// <summary>What the leader has applied, where the node lags behind.</summary>
+    /// <summary>The leader's applied index, for tests in which the node lags behind.</summary>
     public long LeaderApplied { get; set; }
 
     public Epoch Epoch { get; set; } = Epoch.First;
@@ -49,41 +49,41 @@ internal sealed partial class World
 
     public List<InstanceId> CleanedUp { get; } = [];
 
-    /// <summary>The checks that are on.</summary>
+    /// <summary>The active health checks, by run.</summary>
     public Dictionary<(InstanceId Instance, long Run), IReadOnlyList<CheckSpec>> Watched { get; } = [];
 
     public List<AgentReport> Reports { get; } = [];
 
-    /// <summary>Ends that people should hear of, in their order.</summary>
+    /// <summary>The unexpected exits that were counted as restarts, in order.</summary>
     public List<string> Restarts { get; } = [];
 
     public bool LeaderIsThere { get; set; } = true;
 
-    /// <summary>What the leader knows of the homes here; a new one knows none.</summary>
+    /// <summary>The leader's list of this node's homes. A new leader starts with an empty list.</summary>
     public HomeList LeaderHomes { get; set; } = HomeList.Empty;
 
     public bool TakesHomes { get; set; } = true;
 
     public long LongestLeaseMs { get; set; } = 4_000;
 
-    /// <summary>What was made, with what was known of the home.</summary>
+    /// <summary>The assignments for which a folder was requested.</summary>
     public List<Assignment> FoldersMade { get; } = [];
 
     public bool CanStart { get; set; } = true;
 
-    /// <summary>What the driver says when it cannot.</summary>
+    /// <summary>The driver's error message when a start fails.</summary>
     public Func<StartOrder, string> StartFault { get; set; } = _ => "no such program";
 
-    /// <summary>Whether what is started begins to run only with <see cref="Begin"/>, as containers do.</summary>
+    /// <summary>If true, a started run only begins to run when <see cref="Begin"/> is called, like a container.</summary>
     public bool StartsLate { get; set; }
 
-    /// <summary>What happens waits, as it does while the agent writes to a slow disk, and is taken all at once.</summary>
+    /// <summary>If true, events queue up and are later delivered in one batch, as when the agent writes to a slow disk.</summary>
     public bool IsBusy { get; set; }
 
-    /// <summary>Starts take long: others are before them, or the machine is slow.</summary>
+    /// <summary>If true, starts do not complete, as on a slow machine or behind a queue of other starts.</summary>
     public bool HoldsStarts { get; set; }
 
-    /// <summary>The one instance that a fault of the program may hold up.</summary>
+    /// <summary>The only instance for which an internal error is expected.</summary>
     public InstanceId? Faulty { get; set; }
 
     public string? FolderFault { get; set; }
@@ -94,19 +94,21 @@ internal sealed partial class World
 
     public string? VersionFault { get; set; }
 
-    /// <summary>Where <see cref="VersionFault"/> strikes.</summary>
+    /// <summary>The stage at which <see cref="VersionFault"/> occurs.</summary>
     public VersionStage VersionFaultAt { get; set; } = VersionStage.Fetching;
 
-    /// <summary>Why versions do not pass when they are verified.</summary>
+    /// <summary>The error that verification of a version returns, or null for success.</summary>
     public string? VerifyFault { get; set; }
 
-    /// <summary>How often a version was verified.</summary>
+    /// <summary>The number of verifications.</summary>
     public int Verified { get; private set; }
 
-    /// <summary>Whether homes have data of people who have left.</summary>
+    /// <summary>Whether homes contain data of removed users.</summary>
     public bool HasFormerUsers { get; set; }
 
-    /// <summary>Why that cannot be deleted; it takes for ever while this is empty.</summary>
+    /// <summary>
+    /// The error that deleting removed users' data returns, or null for success. If it is empty, the deletion never completes.
+    /// </summary>
     public string? DeleteFault { get; set; }
 
     public bool IsFrozen { get; set; }
@@ -114,23 +116,23 @@ internal sealed partial class World
     /// <summary>The error of the thaw hook; null if it succeeds.</summary>
     public string? ThawError { get; set; }
 
-    /// <summary>How often it was to be deleted.</summary>
+    /// <summary>The number of requests to delete removed users' data.</summary>
     public int Deletions { get; private set; }
 
-    /// <summary>What orders are configured with; null while it cannot be read yet.</summary>
+    /// <summary>Returns the configuration of an assignment, or null while it cannot be read yet.</summary>
     public Func<Assignment, Configuration?> ConfigurationOf { get; set; } = order => new Configuration { Generation = order.Generation, SpecVersion = order.SpecVersion };
 
-    /// <summary>The files of which runs were told.</summary>
+    /// <summary>The changed files of each reload notification.</summary>
     public List<string> Told { get; } = [];
 
     public string TellFault { get; set; } = "";
 
-    /// <summary>The roles that were taken: with a start for copies that did not run, by a hook for those that did.</summary>
+    /// <summary>The role changes, marked "at rest" for copies that were not running and "running" for the others.</summary>
     public List<string> Roles { get; } = [];
 
     public string? RoleFault { get; set; }
 
-    /// <summary>How often a version was to be made ready.</summary>
+    /// <summary>The number of attempts to install a version.</summary>
     public int VersionTries { get; private set; }
 
     public AgentCore Core => _core;
@@ -143,7 +145,7 @@ internal sealed partial class World
 
     public LocalStatus? Status(InstanceId instance) => _core.Instances.FirstOrDefault(f => f.Instance == instance)?.Status;
 
-    /// <summary>A command was applied that changed this node's orders.</summary>
+    /// <summary>Simulates an applied command that changes this node's assignment of an instance.</summary>
     public void Order(InstanceId instance, Func<Assignment?, long, Assignment?> change)
     {
         Applied++;
@@ -196,7 +198,7 @@ internal sealed partial class World
         }
     }
 
-    /// <summary>Does one thing that was asked, the one at a position; false when nothing is left to do.</summary>
+    /// <summary>Runs the pending effect at the given position. Returns false if no effect is pending.</summary>
     public bool Do(int position)
     {
         var open = _undone.FindAll(effect => !HoldsStarts || !_undone.Exists(start => start is AgentEffect.Start && InstanceOf(start) == InstanceOf(effect)));
@@ -209,7 +211,7 @@ internal sealed partial class World
         var index = _undone.IndexOf(effect);
         if (InstanceOf(effect) is { } instance)
         {
-            // What is asked of one instance is done in its order.
+            // The effects of one instance run in the order in which they were requested.
             index = _undone.FindIndex(e => InstanceOf(e) == instance);
             effect = _undone[index];
         }
@@ -223,7 +225,7 @@ internal sealed partial class World
     {
         while (Do(0))
         {
-            Assert.True(Said.Count < 10_000, "the agent does not come to rest");
+            Assert.True(Said.Count < 10_000, "the agent does not converge");
         }
     }
 
@@ -238,7 +240,7 @@ internal sealed partial class World
         Hear(new AgentEvent.Tick());
     }
 
-    /// <summary>Lets time pass as the agent asks for it, doing all that it wants.</summary>
+    /// <summary>Advances time, waking the agent when it asks and running all its effects.</summary>
     public void Live(long ms)
     {
         for (var until = Now + ms; Now < until;)
@@ -252,7 +254,7 @@ internal sealed partial class World
 
     public void Crash(DriverInstance run, int exitCode) => End(run, new RunEnd(RunEndCause.Exited, exitCode, 0, Now));
 
-    /// <summary>The engine has started the container.</summary>
+    /// <summary>Simulates that the engine has started the container.</summary>
     public void Begin(InstanceId instance)
     {
         var run = Run(instance)! with { IsStarting = false };
@@ -260,7 +262,7 @@ internal sealed partial class World
         Hear(new AgentEvent.RunChanged(run));
     }
 
-    /// <summary>The daemon is killed and comes back; what it had asked for and nobody did is gone.</summary>
+    /// <summary>Simulates a crash and restart of the daemon. Pending events and effects are lost.</summary>
     public void RestartDaemon()
     {
         _heard.Clear();
@@ -270,7 +272,7 @@ internal sealed partial class World
         Apply();
     }
 
-    /// <summary>The node's data folder is gone, and with it all that leads to what its guard still runs.</summary>
+    /// <summary>Simulates the loss of the node's data folder, including all records of what its guard still runs.</summary>
     public void LoseData()
     {
         _memory = AgentMemory.Empty;
@@ -278,7 +280,7 @@ internal sealed partial class World
         _highestRun.Clear();
     }
 
-    /// <summary>The machine starts anew: its clock counts from zero, and nothing runs.</summary>
+    /// <summary>Simulates a reboot: the boot clock restarts and nothing runs.</summary>
     public void Reboot()
     {
         _runs.Clear();
@@ -288,10 +290,10 @@ internal sealed partial class World
 
     private AgentCore NewCore() => new(new AgentSelf(Self, "run", "n1", "dc1", "10.0.0.1", "/run/pryvd/pryvd.sock", new AgentPaths("/data")), _memory);
 
-    /// <summary>What instances are configured with has changed.</summary>
+    /// <summary>Simulates a change of the instances' configuration.</summary>
     public void ConfigureAll() => _configured.Values.ToList().ForEach(Configure);
 
-    /// <summary>The lease of what runs is this long from now: as after a planned stop.</summary>
+    /// <summary>Sets the lease of the running instance to expire after the given time, as a planned stop does.</summary>
     public void Lengthen(InstanceId instance, long ms)
     {
         var run = Run(instance)!;

@@ -7,7 +7,7 @@ using Pryvd.Tests.Outside;
 
 namespace Pryvd.Tests.Agent.Data;
 
-/// <summary>S1, S5: data that comes from another node belongs to the same users as there, by name.</summary>
+/// <summary>S1, S5: data from another node is owned by the same user names as on that node.</summary>
 public sealed class ArrivedOwnersTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -10,7 +10,7 @@ using Pryvd.Tests.Outside;
 
 namespace Pryvd.Tests.Agent.Data;
 
-/// <summary>A home is made once; its marker is what says that it is still there (R3, invariant 11).</summary>
+/// <summary>R3, invariant 11: a home is created once, and its marker file proves that the data is still there.</summary>
 public sealed class HomeFoldersTests : IDisposable
 {
     private const string Memory = "/dev/shm";
@@ -37,7 +37,7 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.Equal("precious", File.ReadAllText(Path.Combine(Home, "data")));
     }
 
-    /// <summary>A move copies the home, and the user may be on the other node.</summary>
+    /// <summary>A move can still copy the home to another node, where the user may exist.</summary>
     [Fact]
     public void A_home_is_made_also_where_the_user_of_the_instance_is_missing()
     {
@@ -77,7 +77,7 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.Contains("has its data", Assert.Throws<IOException>(() => Folders.Adopt(order, other, _ => true, marker: null)).Message, StringComparison.Ordinal);
         Assert.Contains("has its data", Assert.Throws<IOException>(() => Folders.Forget(order)).Message, StringComparison.Ordinal);
         File.Delete(Path.Combine(Home, HomeMarker.FileName));
-        Assert.Contains("nothing is merged", Assert.Throws<IOException>(() => Folders.Adopt(order, other, _ => true, marker: null)).Message, StringComparison.Ordinal);
+        Assert.Contains("folders are never merged", Assert.Throws<IOException>(() => Folders.Adopt(order, other, _ => true, marker: null)).Message, StringComparison.Ordinal);
 
         // The files are there and only the marker is missing.
         Folders.Adopt(order, Home, _ => true, marker: null);
@@ -85,7 +85,7 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.Equal("of backup", File.ReadAllText(Path.Combine(Home, "data")));
     }
 
-    /// <summary>S9: people who live there are not taken for others who left long ago.</summary>
+    /// <summary>S9: current users are not mistaken for earlier owners of their names.</summary>
     [Fact]
     public void S9_a_folder_that_becomes_the_data_says_as_before_who_has_left_it()
     {
@@ -103,7 +103,7 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.True(HomeMarker.Read(Home) is { Left: "5", Given: "6", IsReturned: true });
     }
 
-    /// <summary>M14: the node came back with an older disk, and there is newer data elsewhere.</summary>
+    /// <summary>M14: the node restarted with an older disk, and newer data exists elsewhere.</summary>
     [Fact]
     public void A_home_on_an_older_disk_is_used_only_by_a_follower_or_when_somebody_says_so()
     {
@@ -114,8 +114,8 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.Null(Folders.Make(later.As(InstanceRole.Follower, 21)));
         Assert.Throws<DataLostException>(() => Folders.Make(later));
 
-        // A move, a standby and a backup ask the same, and so does an instance that was removed for a while.
-        Assert.Contains("may be newer data", HomeFolders.Problem(later, Home), StringComparison.Ordinal);
+        // Moves, standbys and backups use the same check, and so does an instance that was removed for a while.
+        Assert.Contains("newer data may exist", HomeFolders.Problem(later, Home), StringComparison.Ordinal);
         Assert.Throws<DataLostException>(() => Folders.Make(later with { HomeMade = false }));
 
         Folders.Adopt(later, Home, _ => true, marker: null);
@@ -123,7 +123,10 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.Null(Folders.Make(later));
     }
 
-    /// <summary>The image was made while the data was on its way here. Once the instance has run again, its order says no more of the older disk.</summary>
+    /// <summary>
+    /// The disk image was taken while the data was being copied to this node. Once the instance has run again, its assignment no
+    /// longer mentions the older disk.
+    /// </summary>
     [Fact]
     public void What_somebody_decided_on_an_older_disk_is_not_replaced_by_a_copy_that_the_disk_has_still()
     {
@@ -136,7 +139,10 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.Equal("of backup", File.ReadAllText(Path.Combine(Home, "data")));
     }
 
-    /// <summary>That disk may be newer than the node's and than the standby, which takes over by itself only where data is lost.</summary>
+    /// <summary>
+    /// The home's disk may be newer than the node's disk and than the standby. This must not count as lost data, which would
+    /// trigger an automatic failover.
+    /// </summary>
     [ProgramFact("mount", asRoot: true)]
     public void A_home_with_a_disk_of_its_own_waits_for_a_person_when_its_node_comes_back_with_an_older_one()
     {
@@ -217,7 +223,7 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.Equal((1u, 1u), FileFacts.OfPath(Path.Combine(Home, "data")) is { } data ? (data.Owner, data.Group) : default);
     }
 
-    /// <summary>So it is for a daemon that systemd starts.</summary>
+    /// <summary>A daemon that systemd starts sees its folders through such separate mounts.</summary>
     [ProgramFact("mount", asRoot: true)]
     public void A_folder_behind_another_mount_of_the_same_disk_need_not_be_copied()
     {
@@ -264,7 +270,7 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.Same(folders.All(), folders.All());
         Assert.Equal(Folders.All().Mark, folders.All().Mark);
         Assert.Equal(HomeList.Empty, new HomeFolders(Paths, "cluster-2", TimeProvider.System).All());
-        Assert.Contains("goes on with the data", Folders.Make(Make.Assignment(Make.Core0, 20)), StringComparison.Ordinal);
+        Assert.Contains("continues with the data", Folders.Make(Make.Assignment(Make.Core0, 20)), StringComparison.Ordinal);
         Assert.Equal("of the former life", File.ReadAllText(Path.Combine(Home, "data")));
     }
 
@@ -333,7 +339,7 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.Equal((UnixFileMode)0b111_000_000, File.GetUnixFileMode(Home));
     }
 
-    /// <summary>The instance can put anything in the place of its marker.</summary>
+    /// <summary>An instance can replace its marker with anything.</summary>
     [Theory]
     [InlineData("mkfifo .pryvd-home")]
     [InlineData("truncate -s 256M large; ln -s large .pryvd-home")]
@@ -366,7 +372,9 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.True(File.Exists(_folder.In("other/kept")));
     }
 
-    /// <summary>A program may have put another name of somebody's file there, or a link to elsewhere. Neither is given away.</summary>
+    /// <summary>
+    /// A program may have planted a hard link to another user's file, or a symbolic link. The owner of neither target may change.
+    /// </summary>
     [RootFact]
     public void What_is_in_a_home_follows_to_another_user_and_back()
     {
@@ -382,7 +390,7 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.Equal("nobody nobody nobody nobody nobody nobody 750\n", Owners());
         Assert.Equal("root root root\n", Shell($"stat -c %U {outside} {linked} {Home}/a/planted | xargs"));
 
-        // The node died while another user was given it.
+        // Simulate a crash of the node in the middle of the ownership change.
         Shell($"chown root {Home} {Home}/a/own");
         Folders.Make(order with { HomeMade = true, Spec = order.Spec with { User = "nobody" } });
         Assert.Equal("nobody nobody nobody nobody nobody nobody 750\n", Owners());
@@ -391,7 +399,7 @@ public sealed class HomeFoldersTests : IDisposable
         Assert.Equal("root root root root daemon root 750\n", Owners());
     }
 
-    /// <summary>A node of 0.3 gave the folder away, and not what was in it.</summary>
+    /// <summary>Version 0.3 changed the owner of the folder, but not of its contents.</summary>
     [RootFact]
     public void A_home_that_an_earlier_version_gave_away_is_given_whole()
     {
@@ -415,7 +423,9 @@ public sealed class HomeFoldersTests : IDisposable
         return said;
     }
 
-    /// <summary>An update that names a user may fail, and the version before needs its folder as it was.</summary>
+    /// <summary>
+    /// An update that names a user may fail, and the previous version needs its folder with the original owner.
+    /// </summary>
     [RootFact]
     public void A_home_goes_back_to_whom_it_belonged_before_its_component_named_a_user()
     {
@@ -438,7 +448,7 @@ public sealed class HomeFoldersTests : IDisposable
         }
     }
 
-    /// <summary>A folder beside the homes, as somebody moved one away.</summary>
+    /// <summary>Creates a folder with data next to the homes, like a home that an operator moved away.</summary>
     private string Given(string name)
     {
         var folder = Directory.CreateDirectory($"{Paths.Homes}/core/{name}").FullName;

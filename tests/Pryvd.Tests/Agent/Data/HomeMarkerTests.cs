@@ -4,7 +4,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Data;
 
-/// <summary>Invariant 11: the marker of a home outlives upgrades.</summary>
+/// <summary>Invariant 11: the marker of a home stays readable across upgrades.</summary>
 public sealed class HomeMarkerTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -17,7 +17,9 @@ public sealed class HomeMarkerTests : IDisposable
         Assert.Equal(("core/0", 7, "", false), (marker.Instance, marker.Generation, marker.Left, marker.IsReturned));
     }
 
-    /// <summary>S9: whoever left while the instance did not run is deleted at its next start, also when it has moved since.</summary>
+    /// <summary>
+    /// S9: users who were removed while the instance was stopped are deleted at its next start, even if it has moved since.
+    /// </summary>
     [Fact]
     public void S9_a_home_is_as_old_on_another_node()
     {

@@ -11,12 +11,16 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Agent.Data;
 
-/// <summary>S9: nobody reads the data of somebody who had the same name before, whatever copy comes back.</summary>
+/// <summary>
+/// S9: whichever copy of a home is brought back, no user can read the data of a previous owner of the same name.
+/// </summary>
 public sealed class HomePeopleTests
 {
     private static readonly string[] Names = ["ana", "ben", "cleo"];
 
-    /// <summary>Users come, go, move and get names of others, while homes are copied, stopped and brought back from old copies.</summary>
+    /// <summary>
+    /// Users are added, removed and moved, and names are reused, while homes are copied, stopped and restored from old copies.
+    /// </summary>
     [Fact]
     public void S9_an_instance_serves_nobody_with_the_data_of_somebody_else_and_nobody_loses_what_the_copy_has()
     {
@@ -30,7 +34,10 @@ public sealed class HomePeopleTests
         }
     }
 
-    /// <summary>One cluster with the commands that it really applies. Of each home it is known whose data is in it: which name, and the how manieth person who has it.</summary>
+    /// <summary>
+    /// A cluster that applies real commands. The model tracks whose data each home contains: the name, and the sequence number of
+    /// that name's owner.
+    /// </summary>
     private sealed class Story(int seed)
     {
         private const int Homes = 2;
@@ -40,7 +47,7 @@ public sealed class HomePeopleTests
         private readonly Home[] _homes = [.. Enumerable.Range(0, Homes).Select(_ => new Home(new HomeMarker("c1", "core/0", 1, DateTimeOffset.UnixEpoch) { Given = FormerUserRow.Position(Epoch.First, LogIndex.Zero) }, ImmutableSortedDictionary<string, int>.Empty, Runs: true, IsLate: false))];
         private readonly List<(int Ordinal, Home Home)> _copies = [];
 
-        /// <summary>With which the node of each home came back last.</summary>
+        /// <summary>The older disk with which the node of each home last restarted, if any.</summary>
         private readonly OldDisk?[] _disks = new OldDisk?[Homes];
         private readonly Dictionary<string, int> _persons = new(StringComparer.Ordinal);
         private readonly List<string> _told = [];
@@ -53,7 +60,7 @@ public sealed class HomePeopleTests
             switch (_random.Next(10))
             {
                 case 0 or 1 when user is null:
-                    // A component takes no name that it has already.
+                    // A component does not register a name that it already has.
                     if (!home.Runs || !home.Data.ContainsKey(name))
                     {
                         _persons[name] = _persons.GetValueOrDefault(name) + 1;
@@ -64,7 +71,7 @@ public sealed class HomePeopleTests
 
                     break;
                 case 2 when user is not null:
-                    // As 'user erase' does: the hook first, then the entry.
+                    // Like 'user erase': run the hook first, then remove the user from the state.
                     if (_homes[user.Home] is { Runs: true } left)
                     {
                         _homes[user.Home] = left with { Data = left.Data.Remove(name) };
@@ -103,7 +110,8 @@ public sealed class HomePeopleTests
                     Start(ordinal, home);
                     break;
                 case 9 when Left(ordinal).Where(user => !user.IsUnnamed && !(home.Runs && string.CompareOrdinal(user.Left, home.Marker.Left) > 0)).Take(2).ToList() is { Count: > 0 } old:
-                    // What runs has been settled long before.
+                    // Skip removals that a running home has not processed yet. In production they are processed long before they
+                    // are pruned.
                     Tell($"{old.Count} who left {ordinal} are forgotten", envelope => envelope.RemoveUsers = new RemoveUsers { Former = { old.Select(FormerUserRow.Key) }, FormerBeforeMs = long.MaxValue });
                     break;
             }
@@ -122,7 +130,7 @@ public sealed class HomePeopleTests
             return records;
         }
 
-        /// <summary>The hook deletes all strangers before anybody is served.</summary>
+        /// <summary>Starts an instance. The hook deletes the data of all removed users before the instance serves.</summary>
         private void Start(int ordinal, Home from)
         {
             _told.Add($"{ordinal} starts");
@@ -134,7 +142,7 @@ public sealed class HomePeopleTests
                 Check(_records.FindUser("core", name) is { } now && now.Home == ordinal && _persons[name] == person, $"{ordinal} serves the data of person {person} as {name}");
             }
 
-            // What a copy has of those who live there is theirs, but for what came in the last moment.
+            // The copy's data of current users must survive, except for users who arrived since the last poll.
             foreach (var (name, person) in from.Data.Where(item => !from.IsLate && _records.FindUser("core", item.Key) is { } now && now.Home == ordinal && _persons[item.Key] == item.Value))
             {
                 Check(_homes[ordinal].Data.ContainsKey(name), $"{ordinal} has lost the data of person {person}, who is {name}");
@@ -143,7 +151,7 @@ public sealed class HomePeopleTests
             Names.ToList().ForEach(Write);
         }
 
-        /// <summary>What a node does every few seconds while an instance serves.</summary>
+        /// <summary>Simulates the check that a node runs every few seconds while an instance serves.</summary>
         private void Look(int ordinal)
         {
             _told.Add($"a look at {ordinal}");
@@ -153,7 +161,7 @@ public sealed class HomePeopleTests
             }
             else
             {
-                // What left a while ago is settled, or nothing yet.
+                // Mark a random number of the oldest removals as processed, possibly none.
                 var (people, now) = (PeopleOf(ordinal), Now);
                 var settled = people.Left.Take(_random.Next(people.Left.Count + 1)).LastOrDefault();
                 _homes[ordinal] = _homes[ordinal] with { Marker = people.Free(settled?.Left ?? "", now) };
@@ -170,7 +178,7 @@ public sealed class HomePeopleTests
             _homes[ordinal] = _homes[ordinal] with { Data = data, Marker = people.Free(Now, Now) };
         }
 
-        /// <summary>Who lives in an instance that runs writes there.</summary>
+        /// <summary>Simulates a write by the user, if the user's instance is running.</summary>
         private void Write(string name)
         {
             if (_records.FindUser("core", name) is { } user && _homes[user.Home] is { Runs: true } home && !home.Data.ContainsKey(name))
@@ -212,7 +220,7 @@ public sealed class HomePeopleTests
         private void Check(bool isRight, string wrong) => Assert.True(isRight, $"seed {seed}: {wrong}\n{string.Join('\n', _told)}");
     }
 
-    /// <param name="Data">Whose data is there under which name.</param>
-    /// <param name="IsLate">Whether somebody came since the last look.</param>
+    /// <param name="Data">For each name, the sequence number of the owner whose data is in the home.</param>
+    /// <param name="IsLate">Whether a user has arrived since the last poll.</param>
     private sealed record Home(HomeMarker Marker, ImmutableSortedDictionary<string, int> Data, bool Runs, bool IsLate);
 }

@@ -8,7 +8,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Data;
 
-/// <summary>R16: what is deleted for good goes, and nothing else.</summary>
+/// <summary>R16: a purge deletes the homes of the purged component and nothing else.</summary>
 public sealed class PurgedHomesTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -27,7 +27,7 @@ public sealed class PurgedHomesTests : IDisposable
         Assert.Equal((false, true, true, true), (Directory.Exists(old), Directory.Exists(young), Directory.Exists(other), Directory.Exists($"{Paths.Homes}/core/2")));
     }
 
-    /// <summary>The component is there again before its node has deleted the data.</summary>
+    /// <summary>The component is created again before its node has deleted the old data.</summary>
     [Fact]
     public void An_instance_that_starts_meanwhile_begins_with_a_home_of_its_own()
     {
@@ -49,7 +49,7 @@ public sealed class PurgedHomesTests : IDisposable
         Assert.True(File.Exists($"{home}/data"));
     }
 
-    /// <summary>A backup from before the purge has the marker of its time.</summary>
+    /// <summary>A backup from before the purge still has its old marker.</summary>
     [Fact]
     public void What_is_being_restored_stays()
     {
@@ -59,7 +59,9 @@ public sealed class PurgedHomesTests : IDisposable
         Assert.True(File.Exists($"{restored}/data"));
     }
 
-    /// <summary>Until its first order it belongs to none, and a later purge deletes it as any other.</summary>
+    /// <summary>
+    /// The home has no generation until its first assignment. After that, a later purge deletes it like any other home.
+    /// </summary>
     [Fact]
     public void What_a_take_over_brings_for_a_name_that_was_purged_stays()
     {

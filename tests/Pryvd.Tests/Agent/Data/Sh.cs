@@ -2,10 +2,10 @@ using System.Diagnostics;
 
 namespace Pryvd.Tests.Agent.Data;
 
-/// <summary>Short scripts that make files which .NET cannot make.</summary>
+/// <summary>Runs short shell scripts, to create files that .NET cannot create.</summary>
 internal static class Sh
 {
-    /// <param name="user">Number of the user that runs it; null for the test's own.</param>
+    /// <param name="user">The uid to run as, or null for the test's own user.</param>
     public static Process Start(string script, uint? user = null) =>
         Process.Start("setpriv", [.. user is null ? Array.Empty<string>() : [$"--reuid={user}", $"--regid={user}", "--clear-groups"], "sh", "-ec", script])!;
 

@@ -3,7 +3,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Data;
 
-/// <summary>S8: no round changes the copy that is whole, nor the one that is kept from before an update.</summary>
+/// <summary>S8: a sync round never modifies the complete copy or the copy that is kept from before an update.</summary>
 public sealed class StandbyFolderTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -20,7 +20,7 @@ public sealed class StandbyFolderTests : IDisposable
         Assert.Equal(new KeptTree("a", 1, 2), standby.Whole!.Kept);
         Assert.Equal((standby.TreeOf("a"), null), (standby.KeptOf(1), standby.KeptOf(2)));
 
-        // The version before never ran well, so its data is none to go back to.
+        // The previous version never ran successfully, so its data is not a rollback target.
         standby.Keep(3, hasRun: false);
         Assert.Equal(new KeptTree("a", 1, 3), standby.Whole.Kept);
         standby.Keep(4, hasRun: true);

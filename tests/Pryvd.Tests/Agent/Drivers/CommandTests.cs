@@ -5,7 +5,10 @@ using Pryvd.Guard;
 
 namespace Pryvd.Tests.Agent.Drivers;
 
-/// <summary>Short commands, run by a guard and by the daemon itself: they end when their process does, or at their timeout with all that they started.</summary>
+/// <summary>
+/// Short commands that the guard or the daemon runs. A command ends when its process exits, or is killed with all its descendants
+/// at its timeout.
+/// </summary>
 public sealed class CommandTests : IAsyncLifetime
 {
     private readonly GuardLab _lab = new();
@@ -39,7 +42,7 @@ public sealed class CommandTests : IAsyncLifetime
         Assert.Equal(["out", "err"], File.ReadLines(file).Take(2));
     }
 
-    /// <summary>The guard may be late: the pipe is closed by then, and its number is that of another file.</summary>
+    /// <summary>If the guard is late, the pipe is already closed and its descriptor number belongs to another file.</summary>
     [Fact]
     public void It_writes_to_no_other_file_that_has_the_number_of_its_pipe_by_now()
     {
@@ -54,7 +57,7 @@ public sealed class CommandTests : IAsyncLifetime
         Assert.NotEqual(0UL, order.OutputInode);
         using var held = File.OpenHandle(other, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
         order.Output = $"/proc/{Environment.ProcessId}/fd/{held.DangerousGetHandle()}";
-        Assert.Contains("whoever asked is gone", Assert.Throws<GuardException>(() => Spawner.Spawn(order, [])).Message, StringComparison.Ordinal);
+        Assert.Contains("the caller is gone", Assert.Throws<GuardException>(() => Spawner.Spawn(order, [])).Message, StringComparison.Ordinal);
         Assert.Equal("precious", File.ReadAllText(other));
     }
 

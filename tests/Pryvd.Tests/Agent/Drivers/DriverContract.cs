@@ -2,12 +2,14 @@ using Pryvd.Agent.Drivers;
 
 namespace Pryvd.Tests.Agent.Drivers;
 
-/// <summary>What a driver does, too, whose instances are programs of the machine itself, not of an image.</summary>
+/// <summary>Additional requirements for drivers that run programs of the host instead of images.</summary>
 public abstract class DriverContract : RunContract
 {
     private const string Saves = "trap 'sleep 0.5; echo saved >> saved; exit 0' TERM; echo ready > ready; while :; do sleep 0.02; done";
 
-    /// <summary>As of 'npm start': what it runs gets the signal, too, and the start script does not wait for it.</summary>
+    /// <summary>
+    /// As with 'npm start': the server process also gets the signal, but the start script does not wait for it.
+    /// </summary>
     [Theory]
     [InlineData("(" + Saves + "); echo the server has ended")]
     [InlineData("setsid sh -c \"" + Saves + "\" & wait")]

@@ -6,7 +6,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Drivers;
 
-/// <summary>A data folder with real processes in it; all of them are ended with it.</summary>
+/// <summary>A data folder in which tests run real processes. Disposing it kills all of them.</summary>
 public abstract class DriverLab : IAsyncDisposable
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -17,22 +17,22 @@ public abstract class DriverLab : IAsyncDisposable
 
     public abstract IDriver Driver { get; }
 
-    /// <summary>What the orders ask for.</summary>
+    /// <summary>The driver that start requests ask for.</summary>
     protected virtual Driver Kind => Model.Components.Driver.Process;
 
-    /// <summary>Long enough to start something and to look at it.</summary>
+    /// <summary>A lease that is long enough to start a process and inspect it.</summary>
     public virtual int ShortLeaseMs => 3_000;
 
     /// <summary>The lines that a run's instance has written so far.</summary>
     public abstract string[] Output(StartOrder order);
 
-    /// <summary>As when the daemon dies: a driver that knows nothing of the one before.</summary>
+    /// <summary>Simulates a daemon restart by replacing the driver with a new one.</summary>
     public abstract Task RestartDaemonAsync();
 
-    /// <summary>As when the daemon dies and none comes after it.</summary>
+    /// <summary>Simulates a daemon that dies and is not restarted.</summary>
     public abstract Task EndDaemonAsync();
 
-    /// <summary>An order for a shell script; each has a higher run than all before.</summary>
+    /// <summary>Creates a start request for a shell script. Each request has a higher run number than the one before.</summary>
     public virtual StartOrder Shell(string script, InstanceId? instance = null, long? leaseEnd = null) => new()
     {
         Instance = instance ?? new InstanceId("core", 0),
@@ -68,7 +68,7 @@ public abstract class DriverLab : IAsyncDisposable
         return end!;
     }
 
-    /// <summary>Waits for a file that a script writes, with a line end.</summary>
+    /// <summary>Waits until a script has written a file that ends with a newline, and returns its contents.</summary>
     public async Task<string> Written(string name)
     {
         var path = Path.Combine(Folder, name);
@@ -85,12 +85,15 @@ public abstract class DriverLab : IAsyncDisposable
         var started = Stopwatch.GetTimestamp();
         while (!await holds())
         {
-            Assert.True(Stopwatch.GetElapsedTime(started) < Patience, $"after {Patience.TotalSeconds} s still not so: {what}");
+            Assert.True(Stopwatch.GetElapsedTime(started) < Patience, $"timed out after {Patience.TotalSeconds} s waiting until: {what}");
             await Task.Delay(10);
         }
     }
 
-    /// <summary>To one process that is there or has just ended: 0 would be this test's own group, and -1 everything.</summary>
+    /// <summary>
+    /// Signals one process, which may have just exited. Rejects pid 0 and -1, which would signal the test's own process group or
+    /// all processes.
+    /// </summary>
     public static void Signal(int pid, int signal)
     {
         Assert.True(pid > 1, $"{pid} is no process to be signalled");
@@ -108,6 +111,6 @@ public abstract class DriverLab : IAsyncDisposable
         GC.SuppressFinalize(this);
     }
 
-    /// <summary>Ends all processes.</summary>
+    /// <summary>Kills all processes.</summary>
     protected abstract Task EndAllAsync();
 }

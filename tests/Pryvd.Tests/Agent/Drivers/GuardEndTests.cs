@@ -6,7 +6,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Drivers;
 
-/// <summary>Invariant 9, where no daemon is left to stop what runs: a guard that is the first process of its container is asked to end.</summary>
+/// <summary>
+/// Invariant 9, with no daemon left to stop the instances: a guard that is PID 1 of its container gets SIGTERM.
+/// </summary>
 public sealed class GuardEndTests : IAsyncLifetime
 {
     private readonly GuardLab _lab = new();

@@ -4,7 +4,7 @@ using Pryvd.Guard.Native;
 
 namespace Pryvd.Tests.Agent.Drivers;
 
-/// <summary>Processes under a real guard.</summary>
+/// <summary>Runs processes under a real guard.</summary>
 public class GuardLab : DriverLab
 {
     private GuardDriver _driver;
@@ -17,7 +17,7 @@ public class GuardLab : DriverLab
 
     internal GuardFolder GuardFolder => GuardFolder.In(Folder);
 
-    /// <summary>0 when there is none.</summary>
+    /// <summary>The guard's pid, or 0 if no guard is running.</summary>
     public int GuardPid => int.TryParse(GuardFolder.Holder(), out var pid) && IsAlive(pid) ? pid : 0;
 
     public string GuardLog => File.Exists(GuardFolder.LogPath) ? File.ReadAllText(GuardFolder.LogPath) : "";
@@ -36,7 +36,7 @@ public class GuardLab : DriverLab
 
     public override async Task EndDaemonAsync() => await _driver.DisposeAsync();
 
-    /// <summary>kill -9; returns when it is gone.</summary>
+    /// <summary>Sends SIGKILL to the guard and waits until it has exited.</summary>
     public async Task KillGuardAsync()
     {
         var pid = GuardPid;

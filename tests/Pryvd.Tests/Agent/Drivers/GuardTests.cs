@@ -8,7 +8,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Drivers;
 
-/// <summary>The guard's own life: killed, fed nonsense, and without a disk (R8, H4, invariants 7, 9 and 10).</summary>
+/// <summary>R8, H4, invariants 7, 9 and 10: the guard itself is killed, gets invalid input, or loses its disk.</summary>
 public sealed class GuardTests : IAsyncLifetime
 {
     private static readonly InstanceId _other = new("other", 0);
@@ -41,7 +41,7 @@ public sealed class GuardTests : IAsyncLifetime
         Assert.Equal(RunEndCause.Stopped, (await _lab.EndOf(free)).Cause);
     }
 
-    /// <summary>Whoever starts a unit waits for systemd, and nobody else does.</summary>
+    /// <summary>Only the call that starts a unit waits for systemd. All other work continues.</summary>
     [Fact]
     public async Task While_the_bus_of_systemd_hangs_leases_are_renewed_and_end_in_time()
     {
@@ -148,7 +148,10 @@ public sealed class GuardTests : IAsyncLifetime
         await DriverLab.Until("the leased one is dead", () => !DriverLab.IsAlive(run.Pid));
     }
 
-    /// <summary>A pause after a crash is counted from its end: one that seems to lie ahead held the instance up for as long as the machine had been up.</summary>
+    /// <summary>
+    /// The backoff after a crash counts from the exit time. An exit time in the future once delayed the instance for as long as
+    /// the machine's previous uptime.
+    /// </summary>
     [Fact]
     public async Task H5_an_end_before_the_machine_was_started_anew_does_not_lie_ahead()
     {
@@ -170,7 +173,7 @@ public sealed class GuardTests : IAsyncLifetime
         Assert.InRange(found.StartedBootMs, -60_000, found.End.EndedBootMs);
     }
 
-    /// <summary>After a start of the machine another program may have the number.</summary>
+    /// <summary>After a reboot, another program may have the same pid.</summary>
     [Fact]
     public async Task Whoever_has_the_number_of_a_leased_one_that_is_gone_is_left_alone()
     {
@@ -207,7 +210,7 @@ public sealed class GuardTests : IAsyncLifetime
         Assert.Equal((RunEndCause.Stopped, 0), ((await _lab.EndOf(leased)).Cause, (await _lab.EndOf(leased)).ExitCode));
         Assert.Equal(freeRun.Pid, (await _lab.FindAsync(free))!.Pid);
 
-        // The next guard watches it: how it ends nobody but a parent learns, that it does is seen at once.
+        // The next guard is not the process's parent, so it cannot get the exit status, but it detects the exit immediately.
         DriverLab.Signal(freeRun.Pid, PosixSignals.Kill);
         Assert.Equal(RunEndCause.Lost, (await _lab.EndOf(free)).Cause);
     }
@@ -221,7 +224,7 @@ public sealed class GuardTests : IAsyncLifetime
         await _lab.StartAsync(order);
         for (var round = 0; round < 5; round++)
         {
-            // One that was told to end may have answered last.
+            // The last answer may have come from a guard that was already exiting.
             var guard = 0;
             await DriverLab.Until("there is a guard", async () => await _lab.FindAsync(order) is not null && (guard = _lab.GuardPid) > 0);
             DriverLab.Signal(guard, signal);
@@ -298,7 +301,7 @@ public sealed class GuardTests : IAsyncLifetime
         await _lab.StartAsync(order with { Logs = new LogPolicy(16 << 10, 9) });
         await _lab.EndOf(order);
 
-        // The two streams are read by themselves: either may come last.
+        // The two streams are read independently, so either may finish last.
         await DriverLab.Until("all is written", () => _lab.Output(order).Intersect(["end", "err"]).Count() == 2);
 
         var all = Directory.GetFiles(order.LogFolder).Order().SelectMany(File.ReadAllLines).ToList();
@@ -326,7 +329,7 @@ public sealed class GuardTests : IAsyncLifetime
         }
         catch (Exception e) when (e is DriverException or SocketException)
         {
-            // Refused or cut off, as it may be here.
+            // A rejection or a closed connection is expected here.
         }
     }
 

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Pryvd.Tests.Agent.Drivers;
 
-/// <summary>The bus of this machine's systemd under another path, which can stop answering.</summary>
+/// <summary>A proxy for this machine's system bus that a test can make hang.</summary>
 internal sealed class HangingBus : IDisposable
 {
     private readonly Socket _listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -22,7 +22,7 @@ internal sealed class HangingBus : IDisposable
 
     public void Hang() => _answers.Reset();
 
-    /// <summary>From the next message on that has these words. That one arrives, but not its answer.</summary>
+    /// <summary>Hangs after the next message that contains the text. That message is delivered, but its reply is not.</summary>
     public void HangAfter(string words) => _last = Encoding.UTF8.GetBytes(words);
 
     public void GoOn() => _answers.Set();

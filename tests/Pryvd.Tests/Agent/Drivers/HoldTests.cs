@@ -7,7 +7,10 @@ using Pryvd.Tests.Agent.Core;
 
 namespace Pryvd.Tests.Agent.Drivers;
 
-/// <summary>What stands still goes on when nobody answers for it any more, whoever was killed (invariant 13), and is taken for healthy meanwhile.</summary>
+/// <summary>
+/// Invariant 13: a frozen instance resumes when the process responsible for the freeze dies, whichever process that is. The
+/// instance counts as healthy while it is frozen.
+/// </summary>
 public sealed class HoldTests : IAsyncLifetime
 {
     private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(200);
@@ -23,9 +26,9 @@ public sealed class HoldTests : IAsyncLifetime
     {
         var run = await StartAsync();
         var held = await HoldAsync(run, Short);
-        await DriverLab.Until("it goes on", () => !ProcessTable.StandsStill(run.Pid));
+        await DriverLab.Until("the process resumes", () => !ProcessTable.StandsStill(run.Pid));
 
-        Assert.Contains("200 ms, which is the longest", (await held.LetGoAsync()).Broken, StringComparison.Ordinal);
+        Assert.Contains("its limit of 200 ms", (await held.LetGoAsync()).Broken, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -46,7 +49,7 @@ public sealed class HoldTests : IAsyncLifetime
         await HoldAsync(run, DriverLab.Patience);
         await _lab.EndDaemonAsync();
 
-        await DriverLab.Until("it goes on", () => !ProcessTable.StandsStill(run.Pid));
+        await DriverLab.Until("the process resumes", () => !ProcessTable.StandsStill(run.Pid));
     }
 
     [Fact]
@@ -56,8 +59,8 @@ public sealed class HoldTests : IAsyncLifetime
         var held = await HoldAsync(run, DriverLab.Patience);
         await _lab.KillGuardAsync();
 
-        await DriverLab.Until("it goes on", () => !ProcessTable.StandsStill(run.Pid));
-        Assert.Contains("nobody knows", (await held.LetGoAsync()).Broken, StringComparison.Ordinal);
+        await DriverLab.Until("the process resumes", () => !ProcessTable.StandsStill(run.Pid));
+        Assert.Contains("it is unknown whether", (await held.LetGoAsync()).Broken, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -72,7 +75,7 @@ public sealed class HoldTests : IAsyncLifetime
 
         await _lab.RestartDaemonAsync();
         await _lab.Driver.ListAsync(CancellationToken.None);
-        await DriverLab.Until("it goes on", () => !ProcessTable.StandsStill(run.Pid));
+        await DriverLab.Until("the process resumes", () => !ProcessTable.StandsStill(run.Pid));
         Assert.Empty(_lab.GuardFolder.HeldFiles());
     }
 
@@ -106,7 +109,9 @@ public sealed class HoldTests : IAsyncLifetime
         await held.LetGoAsync();
     }
 
-    /// <summary>A shell waits without an end for a program that it starts by vfork, while that stands still before it runs.</summary>
+    /// <summary>
+    /// A parent waits indefinitely for a child that it started with vfork if the child is stopped before its exec.
+    /// </summary>
     [Fact]
     public async Task One_that_starts_programs_all_the_time_stands_still_soon()
     {

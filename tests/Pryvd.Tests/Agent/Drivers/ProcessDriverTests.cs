@@ -1,6 +1,6 @@
 namespace Pryvd.Tests.Agent.Drivers;
 
-/// <summary>The contract, held by the guard's own children.</summary>
+/// <summary>Runs the driver contract against child processes of the guard.</summary>
 public sealed class ProcessDriverTests : DriverContract
 {
     protected override DriverLab NewLab() => new GuardLab();

@@ -1,6 +1,6 @@
 namespace Pryvd.Tests.Agent.Drivers;
 
-/// <summary>A test that takes another user, which only root can.</summary>
+/// <summary>Marks a test that switches to another user. The test is skipped unless it runs as root.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class RootFactAttribute : FactAttribute
 {
@@ -8,7 +8,7 @@ public sealed class RootFactAttribute : FactAttribute
     {
         if (Environment.UserName != "root")
         {
-            Skip = "only root can take another user";
+            Skip = "only root can switch to another user";
         }
     }
 }

@@ -4,7 +4,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Drivers;
 
-/// <summary>What every driver does, shown with real processes (R1, R8, H4).</summary>
+/// <summary>Behavior that every driver must have, tested with real processes (R1, R8, H4).</summary>
 public abstract class RunContract : IAsyncLifetime
 {
     private static readonly InstanceId _other = new("other", 3);
@@ -116,7 +116,7 @@ public abstract class RunContract : IAsyncLifetime
             await Lab.StartAsync(order);
             await Lab.EndOf(order);
 
-            // journald asks which run a line is of when it gets to the line, so the next run waits for that.
+            // journald assigns a line to a run only when it processes the line, so wait for that before starting the next run.
             await DriverLab.Until($"'{written}' is in the output", () => (output = Lab.Output(order)).Contains(written));
         }
 

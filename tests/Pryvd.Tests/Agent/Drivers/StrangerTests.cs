@@ -11,7 +11,7 @@ using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Agent.Drivers;
 
-/// <summary>H1: who listens on an instance's port without being of it does not make it healthy.</summary>
+/// <summary>H1: a foreign process that listens on the port of an instance does not make the instance healthy.</summary>
 public sealed class StrangerTests : IAsyncLifetime
 {
     private const string Listen = "perl -MIO::Socket::INET -e '$s = IO::Socket::INET->new(LocalAddr => \"127.0.0.1\", LocalPort => $ARGV[0], Listen => 5, ReuseAddr => 1) or die; sleep 100' ";

@@ -8,8 +8,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Tests.Agent.Drivers;
 
 /// <summary>
-/// The contract, held by units of a real systemd, and what only they do (R1, R8, R11, H4). tests/machines runs these in a machine that has
-/// systemd as its first process.
+/// Runs the driver contract against real systemd units, and tests behavior specific to units (R1, R8, R11, H4). tests/machines
+/// runs these tests in a machine with systemd as PID 1.
 /// </summary>
 [Trait("Category", "Systemd")]
 public sealed class SystemdDriverTests : DriverContract
@@ -42,7 +42,10 @@ public sealed class SystemdDriverTests : DriverContract
         Assert.Empty(Directory.GetFiles(Path.Combine(Lab.Folder, "guard", "units")));
     }
 
-    /// <summary>The program leaves its parent and leads no group. What it started goes on after it, as with sshd or dockerd.</summary>
+    /// <summary>
+    /// The program detaches from its parent and is not a process group leader. Its children outlive it, as those of sshd or
+    /// dockerd do.
+    /// </summary>
     [Fact]
     public async Task A_unit_starts_and_stops_as_its_own_settings_say()
     {
@@ -68,13 +71,13 @@ public sealed class SystemdDriverTests : DriverContract
         Assert.Equal((false, true, "a b"), (DriverLab.IsAlive(main), DriverLab.IsAlive(session), await Lab.Written("after")));
         Assert.Empty(Directory.GetFiles(Path.Combine(Lab.Folder, "guard", "units")));
 
-        // It does not keep the next run from starting, and that leaves it alone.
+        // The surviving process does not block the next run, and the next run does not kill it.
         Assert.Null((await Lab.StartAsync(Lab.Shell("exec sleep 100"))).End);
         Assert.True(DriverLab.IsAlive(session));
         Process.GetProcessById(session).Kill();
     }
 
-    /// <summary>As that of postfix: it goes into the background without a file with its pid.</summary>
+    /// <summary>Like the unit of postfix, this unit forks into the background without writing a PID file.</summary>
     [Fact]
     public async Task A_unit_without_a_known_main_process_runs_until_its_last_one_has_ended()
     {
@@ -179,7 +182,7 @@ public sealed class SystemdDriverTests : DriverContract
         bus.GoOn();
     }
 
-    /// <summary>Starts the lab's first guard, which asks systemd by this bus.</summary>
+    /// <summary>Starts the lab's first guard, which talks to systemd over the given bus.</summary>
     private GuardDriver DriverOn(HangingBus bus) => new(Lab.Folder, ["/usr/bin/env", $"DBUS_SYSTEM_BUS_ADDRESS=unix:path={bus.Path}", GuardLab.Program]);
 
     [Fact]
@@ -302,7 +305,7 @@ public sealed class SystemdDriverTests : DriverContract
     [Fact]
     public async Task A_line_that_no_collector_takes_does_not_hold_up_the_next()
     {
-        // journald knows the unit of a process that is still there.
+        // journald can only determine the unit of a process that is still running.
         const string longLine = """perl -MSocket -e 'socket(S, PF_UNIX, SOCK_DGRAM, 0); send(S, "MESSAGE=" . "x" x 100000 . "\n", 0, sockaddr_un("/run/systemd/journal/socket")); sleep 100'""";
         var order = Lab.Shell($"echo first; {longLine} & while ! [ -e go ]; do sleep 0.02; done; echo last; wait");
         await Lab.StartAsync(order);
@@ -321,6 +324,6 @@ public sealed class SystemdDriverTests : DriverContract
 
             return sent.Contains("last");
         });
-        Assert.Equal(["first", "(a longer", "last"], sent.Select(text => text[..Math.Min(text.Length, 9)]));
+        Assert.Equal(["first", "(line too", "last"], sent.Select(text => text[..Math.Min(text.Length, 9)]));
     }
 }

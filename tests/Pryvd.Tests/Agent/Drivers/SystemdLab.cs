@@ -6,7 +6,7 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Drivers;
 
-/// <summary>Units under a real guard and the systemd of this machine.</summary>
+/// <summary>Runs units under a real guard and the systemd of this machine.</summary>
 public sealed class SystemdLab : GuardLab
 {
     protected override Driver Kind => Model.Components.Driver.Systemd;
@@ -20,7 +20,7 @@ public sealed class SystemdLab : GuardLab
     public override string[] Output(StartOrder order) =>
         [.. new JournalReader(UnitOf(order)).ReadAsync(0, follow: false, "", CancellationToken.None).ToBlockingEnumerable().SelectMany(lines => lines.Lines).Select(line => line.Text.ToStringUtf8())];
 
-    /// <summary>One property of the unit, as systemctl shows it.</summary>
+    /// <summary>Returns one property of the unit, as 'systemctl show' prints it.</summary>
     public string Shown(StartOrder order, string property) => Said("systemctl", "show", "--value", "-p", property, UnitOf(order)).Trim();
 
     public static string Said(string program, params string[] arguments)

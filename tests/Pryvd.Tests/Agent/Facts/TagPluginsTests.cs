@@ -3,7 +3,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Facts;
 
-/// <summary>Executables say what a node is (O7), within bounds.</summary>
+/// <summary>Tests the executables that supply node tags (O7), and the limits that apply to them.</summary>
 public sealed class TagPluginsTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -39,7 +39,7 @@ public sealed class TagPluginsTests : IDisposable
         Assert.Equal("1", plugins.Tags["ok"]);
         Assert.False(plugins.Tags.ContainsKey("hang"));
         Assert.Equal(3, _warnings.Count);
-        Assert.Contains(_warnings, w => w.Contains("exit code 3", StringComparison.Ordinal));
+        Assert.Contains(_warnings, w => w.Contains("exited with code 3", StringComparison.Ordinal));
         Assert.Contains(_warnings, w => w.Contains("was killed", StringComparison.Ordinal));
     }
 

@@ -9,7 +9,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Files;
 
-/// <summary>Rendered files are in the instance's own folder, whole or not at all.</summary>
+/// <summary>Rendered files are written atomically, and only inside the instance's own folder.</summary>
 public sealed class FileFolderTests : IDisposable
 {
     private static readonly FileSpec Site = new("conf.d/site.conf", "", FileSpec.DefaultMode, null, FileChange.Nothing, "", []);
@@ -72,7 +72,7 @@ public sealed class FileFolderTests : IDisposable
         Assert.Equal("x", File.ReadAllText($"{Files}/{Site.Path}"));
     }
 
-    /// <summary>A container has the file itself, so no other one may take its place.</summary>
+    /// <summary>The file itself is bind-mounted into the container, so it must be rewritten in place and not replaced.</summary>
     [Fact]
     public void A_file_with_a_place_in_the_container_stays_the_same_file_and_gets_the_mode_of_the_spec()
     {
@@ -95,7 +95,7 @@ public sealed class FileFolderTests : IDisposable
         Assert.False(Directory.Exists(Files));
     }
 
-    /// <summary>The files may be there for long before the component names a user, and after that.</summary>
+    /// <summary>The files may already exist when the component gets a user, and they stay when the user is removed.</summary>
     [RootFact]
     public void A_user_that_a_component_names_later_gets_to_its_files_until_it_names_none_again()
     {

@@ -10,7 +10,7 @@ using Order = Pryvd.Model.Components.Assignment;
 
 namespace Pryvd.Tests.Agent.Files;
 
-/// <summary>R6: a change reaches only the instances that use what has changed.</summary>
+/// <summary>R6: a change affects only the instances that use the changed value.</summary>
 public sealed class ReadingTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -61,7 +61,7 @@ public sealed class ReadingTests : IDisposable
         Set("cluster", "only", "3");
         Assert.Equal("c7", Assert.Single(readings, reading => !reading.WouldReadTheSame(Facts())).Order.Instance.Component);
 
-        // What hides it for the component is a change, too.
+        // Overriding the variable in the scope of the component also counts as a change.
         Set("component/c3", "common", "4");
         Assert.False(readings[3].WouldReadTheSame(Facts()));
     }
@@ -89,16 +89,16 @@ public sealed class ReadingTests : IDisposable
     {
         SetUp();
         var configuration = await Configure(Read(Run(Templated("a", template))));
-        Assert.StartsWith("file f could not be made: ", configuration.Problem, StringComparison.Ordinal);
+        Assert.StartsWith("file f could not be rendered: ", configuration.Problem, StringComparison.Ordinal);
         Assert.Contains(cause, configuration.Problem, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("\n{{ var[var.key] }}", "line 2: there is nothing with the name that var[var.key] comes to")]
+    [InlineData("\n{{ var[var.key] }}", "line 2: the name computed by var[var.key] does not exist")]
     [InlineData("{{ instance[var.key] }}", "instance[var.key]")]
     [InlineData("{% assign a = var.key | upcase %}{{ var[a] }}", "var[a]")]
     [InlineData("{{ var.smtp[var.key].port }}", "var.smtp[var.key]")]
-    [InlineData("{{ instances[var.key].first.ports[var.key] }}{{ var[var.key].port }}", "line 1: there is no")]
+    [InlineData("{{ instances[var.key].first.ports[var.key] }}{{ var[var.key].port }}", "line 1: ")]
     public async Task A_message_about_a_template_names_what_is_written_there_and_no_value(string template, string cause)
     {
         SetUp();
@@ -149,7 +149,7 @@ public sealed class ReadingTests : IDisposable
 
         SetSecret("key");
         var reading = Read(order, secrets);
-        Assert.Contains("secret key cannot be opened now: there is no leader", (await Configure(reading)).Problem, StringComparison.Ordinal);
+        Assert.Contains("secret key cannot be decrypted now: there is no leader", (await Configure(reading)).Problem, StringComparison.Ordinal);
         Assert.True(reading.MayRetry);
     }
 

@@ -3,7 +3,7 @@ using Pryvd.Agent.Files;
 
 namespace Pryvd.Tests.Agent.Files;
 
-/// <summary>R6: a template makes text, or fails with line and cause, whatever it does.</summary>
+/// <summary>R6: any template either renders to text or fails with a line number and a cause.</summary>
 public sealed class RenderingTests
 {
     [Theory]

@@ -7,7 +7,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Images;
 
-/// <summary>The folders of a home that a container gets: where they are, and whose.</summary>
+/// <summary>Tests the location and ownership of the home folders that are mounted into a container.</summary>
 public sealed class ContainerFolderTests : IDisposable
 {
     private const uint App = 4_321;
@@ -19,7 +19,7 @@ public sealed class ContainerFolderTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    /// <summary>An earlier version kept /data, and put the link there.</summary>
+    /// <summary>A previous version of the component had /data mounted and created the link there.</summary>
     [Theory]
     [InlineData("/data/sub")]
     [InlineData("/data/sub/below")]
@@ -56,7 +56,7 @@ public sealed class ContainerFolderTests : IDisposable
         Assert.Equal(["data"], Directory.GetFileSystemEntries(_folder.In("home")).Select(Path.GetFileName));
     }
 
-    /// <summary>The container that had it all meanwhile could name any file of the machine.</summary>
+    /// <summary>In the meantime the container owned the folder and could have linked to any file on the host.</summary>
     [RootFact]
     public void What_is_given_back_is_not_looked_for_behind_a_link()
     {
@@ -71,7 +71,10 @@ public sealed class ContainerFolderTests : IDisposable
         Assert.Equal(0u, UserAccount.OwnerOf($"{machine}/secret"));
     }
 
-    /// <summary>As packages treat settings: what a person changes in the component arrives, unless the program has changed it, too.</summary>
+    /// <summary>
+    /// Works like configuration files of packages: a change to the component takes effect unless the program has also changed the
+    /// file.
+    /// </summary>
     [Fact]
     public void A_file_that_its_program_writes_begins_as_the_component_has_it_and_stays_as_the_program_leaves_it()
     {

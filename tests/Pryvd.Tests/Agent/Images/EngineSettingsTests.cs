@@ -4,7 +4,7 @@ using Pryvd.Guard.Containers;
 
 namespace Pryvd.Tests.Agent.Images;
 
-/// <summary>What is said of engines that cannot run containers as their files say.</summary>
+/// <summary>Tests the errors for engines that cannot run containers as their component files specify.</summary>
 public sealed class EngineSettingsTests
 {
     [Fact]

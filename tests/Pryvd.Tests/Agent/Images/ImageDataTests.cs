@@ -8,7 +8,7 @@ using Pryvd.Tests.Agent.Drivers;
 
 namespace Pryvd.Tests.Agent.Images;
 
-/// <summary>R11: a program finds what its image brings, also where its data is kept.</summary>
+/// <summary>R11: a program sees the files of its image even in the folders where its data is mounted.</summary>
 public sealed class ImageDataTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("pryvd-image-").FullName;
@@ -110,18 +110,18 @@ public sealed class ImageDataTests : IDisposable
     {
         Assert.Equal(["a"], Names(Filled("/data/app", [Link("data", "var/lib"), Entry("var/"), Link("var/lib", "/srv/deep/../real"), Entry("srv/real/app/"), Entry("srv/real/app/a", "a")])));
 
-        // A folder of a higher layer takes the place of the link.
+        // A folder in a higher layer replaces the link.
         Assert.Equal(["b"], Names(Filled("/data", [Link("data", "/srv"), Entry("srv/"), Entry("srv/a", "a")], [Entry("data/"), Entry("data/b", "b")])));
         Assert.Empty(Names(Filled("/data", [Link("data", "loop"), Link("loop", "data"), Entry("srv/a", "a")])));
     }
 
-    /// <summary>A home made of an image with these layers.</summary>
+    /// <summary>Creates a home from an image with these layers and returns its path.</summary>
     private string Filled(string target, params TarEntry[][] layers)
     {
         var (archive, home) = (Path.Combine(_folder, "image.tar"), Path.Combine(_folder, Guid.NewGuid().ToString("N")));
         using (var image = new TarWriter(_isArchivePacked ? new GZipStream(File.Create(archive), CompressionLevel.Fastest) : File.Create(archive)))
         {
-            // The order of the layers is in the manifest alone.
+            // Only the manifest defines the order of the layers, so write them in reverse.
             for (var i = layers.Length - 1; i >= 0; i--)
             {
                 var layer = Layer(layers[i]);

@@ -5,7 +5,7 @@ using Pryvd.Guard.Output;
 
 namespace Pryvd.Tests.Agent.Logs;
 
-/// <summary>What an instance wrote is read whole and in order, while it is written and rotated (V5).</summary>
+/// <summary>The output of an instance is read completely and in order, even while it is being written and rotated (V5).</summary>
 public sealed class LogReaderTests : IDisposable
 {
     private static readonly DateTimeOffset _now = new(2026, 1, 31, 12, 0, 0, TimeSpan.Zero);
@@ -99,7 +99,7 @@ public sealed class LogReaderTests : IDisposable
             }
         }
 
-        Assert.Contains("are left out here", Assert.Single(seen, line => line.Stream == "pryvd").Text.ToStringUtf8(), StringComparison.Ordinal);
+        Assert.Contains("were skipped here", Assert.Single(seen, line => line.Stream == "pryvd").Text.ToStringUtf8(), StringComparison.Ordinal);
         Assert.InRange(seen.Count, 10, 1_000);
     }
 
@@ -147,7 +147,7 @@ public sealed class LogReaderTests : IDisposable
         }
 
         Assert.Equal("pryvd", all[0].Stream);
-        Assert.Contains("rotated away", all[0].Text.ToStringUtf8(), StringComparison.Ordinal);
+        Assert.Contains("log rotation", all[0].Text.ToStringUtf8(), StringComparison.Ordinal);
         Assert.Equal(Enumerable.Range(1000 - (all.Count - 1), all.Count - 1), all.Skip(1).Select(Number));
     }
 

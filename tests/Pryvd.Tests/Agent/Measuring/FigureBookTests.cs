@@ -4,7 +4,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Measuring;
 
-/// <summary>V2: figures of the last hour and the last day, in a bounded room.</summary>
+/// <summary>V2: metrics of the last hour and the last day are kept in bounded space.</summary>
 public sealed class FigureBookTests : IDisposable
 {
     private static readonly DateTimeOffset Noon = new(2026, 1, 1, 12, 0, 0, TimeSpan.Zero);
@@ -40,7 +40,7 @@ public sealed class FigureBookTests : IDisposable
         Add(Noon, 1);
         Add(Noon.AddSeconds(seconds), 2);
 
-        // After a clock was set back, the steps before it are those of then.
+        // After the clock is set back, the history ends at the new time.
         var values = string.Join(' ', Read("hour").Values.Select(value => value < 0 ? "." : $"{value}"));
         Assert.Equal(expected, values.Trim(' ', '.'));
         Assert.EndsWith("2", values, StringComparison.Ordinal);
@@ -60,7 +60,7 @@ public sealed class FigureBookTests : IDisposable
         Assert.Equal(360, Assert.Single(_book.Read(new GetFiguresRequest { Subject = "host/web.example" }).Figures).Requests.Count);
     }
 
-    /// <summary>Sums of times would say that two fast proxies are a slow one.</summary>
+    /// <summary>Adding up latencies would make two fast proxies look like one slow proxy.</summary>
     [Fact]
     public void Requests_of_several_proxies_are_summed_up_and_their_times_are_those_of_the_slowest()
     {

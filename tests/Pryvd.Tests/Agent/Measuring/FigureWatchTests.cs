@@ -7,7 +7,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Measuring;
 
-/// <summary>V2: a node measures itself whatever else is wrong with it.</summary>
+/// <summary>V2: a node keeps collecting its own metrics when other parts of it fail.</summary>
 public sealed class FigureWatchTests(OneNode cluster) : IClassFixture<OneNode>
 {
     [Fact]

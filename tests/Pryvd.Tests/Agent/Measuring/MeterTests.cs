@@ -7,7 +7,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Measuring;
 
-/// <summary>V2: what the kernel says, read as it writes it.</summary>
+/// <summary>V2: usage statistics are parsed in the formats that the kernel writes.</summary>
 public sealed class MeterTests
 {
     [Fact]
@@ -60,7 +60,7 @@ public sealed class MeterTests
         Assert.Null(groups.Read(19));
     }
 
-    /// <summary>The shell leads a session, as instances do, and its child has the memory.</summary>
+    /// <summary>The shell is a session leader, like an instance, and its child uses the memory.</summary>
     [Fact]
     public async Task A_program_is_measured_with_what_it_started()
     {

@@ -11,7 +11,10 @@ using Pryvd.Tests.Agent.Drivers;
 
 namespace Pryvd.Tests.Agent.Programs;
 
-/// <summary>R17: a program that somebody runs in an instance, under a real guard, with a terminal or pipes, until it ends or nobody is there any more.</summary>
+/// <summary>
+/// R17: a user runs a program in an instance, under a real guard, with a terminal or pipes, until the program exits or the client
+/// disconnects.
+/// </summary>
 public sealed class InstanceProgramTests : IAsyncLifetime
 {
     private static readonly TerminalSize Small = new() { Columns = 90, Rows = 31 };
@@ -51,7 +54,7 @@ public sealed class InstanceProgramTests : IAsyncLifetime
         Assert.Equal(4, person.End!.ExitCode);
     }
 
-    /// <summary>Neither a person who closes a lid nor a program that hears nothing leaves something behind.</summary>
+    /// <summary>No process is left behind when the client disconnects, even if the program ignores the signals.</summary>
     [Theory]
     [InlineData(false, false)]
     [InlineData(false, true)]
@@ -116,7 +119,7 @@ public sealed class InstanceProgramTests : IAsyncLifetime
 
         public void Type(string keys) => Say(new ProgramInput { Data = ByteString.CopyFromUtf8(keys) });
 
-        /// <summary>Random bytes, and which.</summary>
+        /// <summary>Sends random bytes and returns them.</summary>
         public async Task<byte[]> SendAsync(int pieces)
         {
             var all = RandomNumberGenerator.GetBytes(pieces * 10_007);

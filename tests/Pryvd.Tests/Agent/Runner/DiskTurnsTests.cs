@@ -2,7 +2,7 @@ using Pryvd.Agent.Runner;
 
 namespace Pryvd.Tests.Agent.Runner;
 
-/// <summary>A folder that hangs holds up its own instance alone.</summary>
+/// <summary>Disk work that hangs blocks only its own instance.</summary>
 public sealed class DiskTurnsTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);

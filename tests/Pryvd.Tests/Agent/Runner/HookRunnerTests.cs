@@ -8,7 +8,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Runner;
 
-/// <summary>Hooks are real commands here, with the environment of their instance.</summary>
+/// <summary>Runs hooks as real commands, with the environment of their instance.</summary>
 public sealed class HookRunnerTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -24,11 +24,11 @@ public sealed class HookRunnerTests : IDisposable
     }
 
     [Theory]
-    [InlineData("echo the disk is full >&2; exit 3", "hook export ended with exit code 3: the disk is full")]
-    [InlineData("echo the disk; echo is full; exit 3", "hook export ended with exit code 3: the disk is full")]
-    [InlineData("exit 1", "hook export ended with exit code 1")]
+    [InlineData("echo the disk is full >&2; exit 3", "hook export exited with code 3: the disk is full")]
+    [InlineData("echo the disk; echo is full; exit 3", "hook export exited with code 3: the disk is full")]
+    [InlineData("exit 1", "hook export exited with code 1")]
     [InlineData("echo ${var.unset}", "hook export could not be run: variable unset is not set for a on node n1")]
-    [InlineData("exec sleep 60", "hook export did not end within 1 s and was killed")]
+    [InlineData("exec sleep 60", "hook export did not finish within 1 s and was killed")]
     public async Task A_hook_that_fails_says_why(string line, string problem) =>
         Assert.StartsWith(problem, (await Run(line, readsOutput: false)).Problem, StringComparison.Ordinal);
 
@@ -37,9 +37,9 @@ public sealed class HookRunnerTests : IDisposable
         Assert.Contains("There is no program /no/such", (await Run(new HookSpec(["/no/such"], 1_000), readsOutput: false)).Problem, StringComparison.Ordinal);
 
     [Theory]
-    [InlineData("echo 'login as hush-hush failed' >&2; exit 3", "hook export ended with exit code 3: login as ${var.word} failed")]
-    [InlineData("head -c 65530 /dev/zero | tr '\\0' x; printf hush-hush; exit 3", "hook export ended with exit code 3: xxx")]
-    [InlineData("head -c 150 /dev/zero | tr '\\0' x; echo hush-hush$(head -c 195 /dev/zero | tr '\\0' y); exit 3", "hook export ended with exit code 3: word}yyy")]
+    [InlineData("echo 'login as hush-hush failed' >&2; exit 3", "hook export exited with code 3: login as ${var.word} failed")]
+    [InlineData("head -c 65530 /dev/zero | tr '\\0' x; printf hush-hush; exit 3", "hook export exited with code 3: xxx")]
+    [InlineData("head -c 150 /dev/zero | tr '\\0' x; echo hush-hush$(head -c 195 /dev/zero | tr '\\0' y); exit 3", "hook export exited with code 3: word}yyy")]
     public async Task The_output_of_a_hook_that_failed_has_no_secret(string line, string problem)
     {
         SetSecret("word");

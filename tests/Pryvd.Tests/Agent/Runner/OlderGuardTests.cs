@@ -11,7 +11,9 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Runner;
 
-/// <summary>M13: an upgrade leaves the guard of release 0.1 in place, which runs no commands. What moves homes and users works all the same.</summary>
+/// <summary>
+/// M13: an upgrade keeps the guard of release 0.1, which cannot run commands. Moving homes and users must still work.
+/// </summary>
 public sealed class OlderGuardTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -51,7 +53,7 @@ public sealed class OlderGuardTests : IDisposable
         _folder.Dispose();
     }
 
-    /// <summary>As the guard of release 0.1 says who it is.</summary>
+    /// <summary>Answers the handshake as the guard of release 0.1 does.</summary>
     private async Task AnswerAsync()
     {
         var address = GuardFolder.In(_folder.Path).Address();

@@ -7,7 +7,9 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Runner;
 
-/// <summary>S9: a machine that was taken out of the cluster does not keep for ever what lives elsewhere.</summary>
+/// <summary>
+/// S9: a machine that was removed from the cluster eventually deletes the data of instances that now run elsewhere.
+/// </summary>
 public sealed class RemovedHomesTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -46,7 +48,7 @@ public sealed class RemovedHomesTests : IDisposable
         Removed.Count();
         Assert.Contains("1 more hours", Look(2), StringComparison.Ordinal);
         Removed.Count();
-        Assert.Contains("when nobody needs it", Look(0), StringComparison.Ordinal);
+        Assert.Contains("Delete it if it is not needed", Look(0), StringComparison.Ordinal);
         Assert.Empty(said);
 
         Assert.Equal("", Look(2));
@@ -54,7 +56,7 @@ public sealed class RemovedHomesTests : IDisposable
         Assert.Equal((false, true), (Directory.Exists(paths.Home(moved)), Directory.Exists(paths.Home(alone))));
     }
 
-    /// <summary>It may live there with the data of an old backup.</summary>
+    /// <summary>The instance may be running elsewhere with data from an old backup.</summary>
     [Fact]
     public void S9_what_begins_to_live_elsewhere_later_is_kept_for_as_long()
     {
@@ -77,7 +79,7 @@ public sealed class RemovedHomesTests : IDisposable
         Assert.Equal(2, said.Count);
     }
 
-    /// <summary>It was lost there, and what is here may be all that is left of it.</summary>
+    /// <summary>The instance lost its data on the other node, so the copy here may be the only one left.</summary>
     [Fact]
     public void S9_what_begins_anew_elsewhere_is_kept_for_as_long_again()
     {

@@ -5,7 +5,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Agent.Traffic;
 
-/// <summary>T3: a log is read line by line from where it was, whatever becomes of the file.</summary>
+/// <summary>T3: an access log is read line by line from the last offset, even if the file is rotated or truncated.</summary>
 public sealed class AccessLogTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -97,7 +97,7 @@ public sealed class AccessLogTests : IDisposable
         File.CreateSymbolicLink(_folder.In("link"), other);
         using var linked = new AccessLog(_folder.In("link"), default);
 
-        // Also where the folder of the log is a link to one that is not the instance's.
+        // The file is not truncated either if the log's folder is a link to a folder outside the instance.
         File.CreateSymbolicLink(Directory.CreateDirectory(_folder.In("home")).FullName + "/logs", _folder.Path);
         using var behind = new AccessLog(_folder.In("home/logs/other"), default) { Folder = _folder.In("home") };
         for (var round = 0; round < 6; round++)

@@ -8,14 +8,14 @@ using Pryvd.Model;
 
 namespace Pryvd.Tests.Agent.Traffic;
 
-/// <summary>V7: a certificate of host names that nobody renews is found where visitors get it.</summary>
+/// <summary>V7: a certificate that is not being renewed is detected on the port that serves it to visitors.</summary>
 public sealed class ServedCertificatesTests
 {
     private static readonly DateTimeOffset Now = new(2026, 12, 22, 0, 0, 0, TimeSpan.Zero);
 
-    /// <param name="life">Of the certificate, in days.</param>
-    /// <param name="left">Days of it.</param>
-    /// <param name="isNamed">Whether people hear of it.</param>
+    /// <param name="life">Lifetime of the certificate, in days.</param>
+    /// <param name="left">Remaining lifetime, in days.</param>
+    /// <param name="isNamed">Whether the certificate is reported.</param>
     [Theory]
     [InlineData(90, 29, false)]
     [InlineData(90, 17, true)]
@@ -37,7 +37,7 @@ public sealed class ServedCertificatesTests
         await Assert.ThrowsAnyAsync<Exception>(() => serving);
     }
 
-    /// <summary>Whoever runs a proxy may show what they like there.</summary>
+    /// <summary>The owner of a proxy can serve any certificate, so it is untrusted input.</summary>
     [Fact]
     public async Task A_malformed_certificate_does_no_harm()
     {
@@ -59,7 +59,7 @@ public sealed class ServedCertificatesTests
                 using var client = await listener.AcceptTcpClientAsync();
                 await using var secure = new SslStream(client.GetStream());
 
-                // Whoever asks looks at the certificate and goes.
+                // The client only inspects the certificate and then disconnects.
                 await Record.ExceptionAsync(async () =>
                 {
                     await secure.AuthenticateAsServerAsync(certificate);

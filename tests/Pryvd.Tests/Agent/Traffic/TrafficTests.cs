@@ -8,7 +8,7 @@ using Pryvd.Tests.Planning;
 
 namespace Pryvd.Tests.Agent.Traffic;
 
-/// <summary>T3: what lines of a proxy's log say, and how they add up.</summary>
+/// <summary>T3: tests the parsing and aggregation of a proxy's access log lines.</summary>
 public sealed class TrafficTests
 {
     private readonly SteppedClock _clock = new();
@@ -42,7 +42,7 @@ public sealed class TrafficTests
             book.Add(key, new AccessLine("", "", i < 10 ? 500 : 200, 1_000, i < 98 ? 0.010 : 2, 0));
         }
 
-        // Read late, after the daemon was away for an hour.
+        // This line is read an hour late, as after downtime of the daemon.
         book.Add(key, new AccessLine("", "", 200, 1_000, 0.010, _clock.GetUtcNow().AddHours(-1).ToUnixTimeSeconds()));
         _clock.Advance(TimeSpan.FromSeconds(10));
         var traffic = Assert.Single(book.Read());

@@ -4,7 +4,7 @@ using Pryvd.Guard.Units;
 
 namespace Pryvd.Tests.Guard.Units;
 
-/// <summary>R11: what a component gives its unit stands in the file that systemd reads with it.</summary>
+/// <summary>R11: the unit settings of a component are written to the drop-in file that systemd reads with the unit.</summary>
 public sealed class UnitAdditionsTests
 {
     [Fact]

@@ -2,7 +2,7 @@ using Pryvd.Guard.Units;
 
 namespace Pryvd.Tests.Guard.Units;
 
-/// <summary>What systemd's words mean (R1).</summary>
+/// <summary>Tests how the unit states that systemd reports are interpreted (R1).</summary>
 public sealed class UnitStateTests
 {
     [Theory]

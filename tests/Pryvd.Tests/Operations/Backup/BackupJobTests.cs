@@ -5,7 +5,7 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>S5, O3: a backup of many has each to itself only while that is saved.</summary>
+/// <summary>S5, O3: a backup of several instances locks each one only while saving it.</summary>
 public sealed class BackupJobTests
 {
     private readonly MemoryRecords _records = MakeRunning.Cluster(1).Raised();
@@ -32,11 +32,11 @@ public sealed class BackupJobTests
         Assert.Equal("conflict", Start(MoveJob.Of(new("core", 0), null)));
         Assert.Equal("ok", Start(MoveJob.Of(new("core", 1), null)));
 
-        // What the other job works on comes last, and is waited for.
+        // The instance that the other job has locked is saved last, after waiting for that job.
         Assert.Equal("instance/core/2", Assert.Single(Work("core/2").Subjects));
         Step();
         Step();
-        Assert.Equal("waits for job 2 (move), which works on core/1", Job.Message);
+        Assert.Equal("waiting for job 2 (move), which is working on core/1", Job.Message);
         Assert.Empty(Job.Subjects);
         Assert.Equal("ok", Start(MoveJob.Of(new("core", 0), null)));
         End(2);
@@ -63,7 +63,7 @@ public sealed class BackupJobTests
             Step(TimeSpan.FromMinutes(waited));
         }
 
-        Assert.Equal((JobState.Failed, "saved 2 of 3; not saved: core/1: job 2 (move) works on it"), (Job.State, Job.Message));
+        Assert.Equal((JobState.Failed, "saved 2 of 3; not saved: core/1: job 2 (move) is working on it"), (Job.State, Job.Message));
     }
 
     [Fact]
@@ -74,7 +74,7 @@ public sealed class BackupJobTests
         Assert.Empty(BackupJob.Next(_records.State, 10));
     }
 
-    /// <summary>A database that was told to stop writes until it has ended.</summary>
+    /// <summary>A database that was told to stop keeps writing until it has exited.</summary>
     [Fact]
     public void What_is_being_stopped_is_saved_when_it_has_ended()
     {
@@ -84,13 +84,13 @@ public sealed class BackupJobTests
         Begin();
         Step();
         Step();
-        Assert.Equal(("waits until core/0 has stopped", null), (Job.Message, Job.Work));
+        Assert.Equal(("waiting for core/0 to stop", null), (Job.Message, Job.Work));
 
         _hasStopped = true;
         Work("core/0");
     }
 
-    /// <summary>Until there is a better one.</summary>
+    /// <summary>The warning stays until a consistent backup replaces the inconsistent one.</summary>
     [Fact]
     public void A_backup_that_is_not_of_one_moment_says_so_in_the_job_and_in_the_status()
     {
@@ -140,8 +140,8 @@ public sealed class BackupJobTests
 
     private void Begin() => Assert.Equal("ok", Start(BackupJob.Of(_records.State, ["core/0", "core/1", "core/2"])));
 
-    /// <summary>Until this one is being saved, and then it is.</summary>
-    /// <returns>The job as it was meanwhile.</returns>
+    /// <summary>Steps the job until it is saving the named instance, then completes that work.</summary>
+    /// <returns>The job as it was during the save.</returns>
     private Job Work(string name, string detail = "1 KiB", WorkState state = WorkState.Done)
     {
         for (var steps = 0; Job.Work is null || _results.ContainsKey(Job.Work.Id); steps++)

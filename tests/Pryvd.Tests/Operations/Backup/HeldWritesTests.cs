@@ -8,7 +8,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>S5: components hold their writes while they are saved.</summary>
+/// <summary>S5: components freeze their writes during a backup.</summary>
 public sealed class HeldWritesTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -27,7 +27,7 @@ public sealed class HeldWritesTests : IDisposable
         Assert.Empty(await writes.LetOthersGoAsync(_records.State, _records.Assigned("a", 0).Node, new HashSet<InstanceId>(), CancellationToken.None));
     }
 
-    /// <summary>Nothing asks the driver here.</summary>
+    /// <summary>These tests never call the driver, so it is null.</summary>
     private HeldWrites Writes()
     {
         var node = _records.State.Nodes.FindLiving("n1")!;

@@ -4,7 +4,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>S5: the process that saves an instance holds its writes, and lets them go whatever happens.</summary>
+/// <summary>S5: the process that saves an instance freezes its writes and always thaws them, even after a failure.</summary>
 public sealed class SaveHooksTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -25,14 +25,14 @@ public sealed class SaveHooksTests : IDisposable
     public async Task They_go_on_when_the_freeze_fails_and_when_the_place_hangs()
     {
         var refused = await Assert.ThrowsAsync<ResticException>(() => Hold("echo busy; false").DuringAsync(null, _ => SaveAsync(), default));
-        Assert.Equal("hook freeze ended with exit code 1: busy", refused.Message);
+        Assert.Equal("hook freeze exited with code 1: busy", refused.Message);
         var hangs = Hold("true") with { Longest = TimeSpan.FromMilliseconds(300) };
         var late = await Assert.ThrowsAsync<ResticException>(() => hangs.DuringAsync(null, async stop => $"{await Task.Delay(-1, stop).ContinueWith(_ => 0, stop)}", default));
-        Assert.Contains("core/0 could not write for 0.3 s", late.Message, StringComparison.Ordinal);
+        Assert.Contains("backup of core/0 was stopped because its writes were frozen for the maximum of 0.3 s", late.Message, StringComparison.Ordinal);
         Assert.Equal(["freeze", "thaw", "freeze", "thaw"], await LogAsync());
     }
 
-    /// <summary>The daemon finds the note, and tries again.</summary>
+    /// <summary>The daemon finds the marker file later and retries the thaw.</summary>
     [Fact]
     public async Task A_note_is_left_where_they_could_not_be_let_go()
     {
@@ -40,14 +40,14 @@ public sealed class SaveHooksTests : IDisposable
         Assert.True(File.Exists(_folder.In("note")));
     }
 
-    /// <summary>A component with these hooks holds its writes itself, also for a moment.</summary>
+    /// <summary>A component with these hooks freezes its own writes, for snapshots as well.</summary>
     [Fact]
     public async Task A_moment_is_between_the_hooks_and_ends_when_it_takes_too_long()
     {
         var hooks = Hold("true") with { Moment = TimeSpan.FromMilliseconds(300) };
         Assert.Null(await hooks.HoldAsync(null!, _ => SaveAsync(), default));
-        Assert.Contains("within 0.3 s (pryvd.hold_ms)", await hooks.HoldAsync(null!, stop => Task.Delay(-1, stop), default), StringComparison.Ordinal);
-        Assert.Equal("hook freeze ended with exit code 1: busy", await Hold("echo busy; false").HoldAsync(null!, _ => SaveAsync(), default));
+        Assert.Contains("0.3 s (pryvd.hold_ms)", await hooks.HoldAsync(null!, stop => Task.Delay(-1, stop), default), StringComparison.Ordinal);
+        Assert.Equal("hook freeze exited with code 1: busy", await Hold("echo busy; false").HoldAsync(null!, _ => SaveAsync(), default));
 
         Assert.Equal(["freeze", "save", "thaw", "freeze", "thaw", "freeze", "thaw"], await LogAsync());
         Assert.False(File.Exists(_folder.In("note")));

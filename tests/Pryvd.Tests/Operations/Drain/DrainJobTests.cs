@@ -4,12 +4,12 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>O4: what a node that is drained waits for.</summary>
+/// <summary>O4: the instances that a drain waits for.</summary>
 public sealed class DrainJobTests
 {
     private readonly MemoryRecords _records = MakeRunning.Cluster(1).Raised();
 
-    /// <summary>The planner leaves both where they are, so a drain would wait for ever.</summary>
+    /// <summary>The planner does not move such instances, so a drain would wait forever.</summary>
     [Fact]
     public void What_is_stopped_or_has_run_once_keeps_no_node_from_being_drained()
     {

@@ -7,7 +7,9 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>S7, O3: jobs end whose node was taken out of the cluster, so that nothing keeps people from bringing the data back.</summary>
+/// <summary>
+/// S7, O3: a job ends when its node is removed from the cluster, so that it does not block operators from restoring the data.
+/// </summary>
 public sealed class LostNodeTests
 {
     private readonly MemoryRecords _records = MakeRunning.Cluster(2).Raised();
@@ -31,7 +33,7 @@ public sealed class LostNodeTests
         Until(job => job.Work is not null);
         _records.Apply(Make.Dismiss("n1"));
         Until(job => !job.IsOpen);
-        Assert.Equal((JobState.Failed, "saved 0 of 1; not saved: core/0: its node was taken out of the cluster"), (Job.State, Job.Message));
+        Assert.Equal((JobState.Failed, "saved 0 of 1; not saved: core/0: its node was removed from the cluster"), (Job.State, Job.Message));
     }
 
     [Fact]
@@ -57,7 +59,7 @@ public sealed class LostNodeTests
         Assert.True(LostHome.HasNewer(LostHome.Why(_records.State, Core)));
     }
 
-    /// <summary>That is a day, or longer where its node says so. A later backup is newer.</summary>
+    /// <summary>The copy is retained for a day, or longer if its node reports so. A later backup supersedes it.</summary>
     [Fact]
     public void A_former_copy_is_named_for_as_long_as_it_is_kept()
     {
@@ -87,7 +89,7 @@ public sealed class LostNodeTests
         Assert.Equal(JobState.Failed, Job.State);
     }
 
-    /// <summary>The user wrote there last, but nobody can read that any more.</summary>
+    /// <summary>The new home has the user's latest writes, but they can no longer be read.</summary>
     [Fact]
     public void What_a_user_had_before_a_move_is_not_deleted_when_the_new_home_is_lost()
     {
@@ -95,10 +97,10 @@ public sealed class LostNodeTests
         world.Until(job => job.Step == UserMoveJob.AtHome);
         world.Apply(Make.Dismiss("n3"));
         world.Until(job => !job.IsOpen);
-        Assert.Equal((JobState.Failed, "core/1 lost its node after ana had moved there; core/0 keeps what it had until then, and nobody deletes that"), (world.Job.State, world.Job.Message));
+        Assert.Equal((JobState.Failed, "core/1 lost its node after ana had moved there; core/0 keeps its old copy, which will not be deleted"), (world.Job.State, world.Job.Message));
     }
 
-    /// <summary>Until its last step.</summary>
+    /// <summary>Runs a move up to its last step.</summary>
     private void Move()
     {
         Put(new JobChange(MoveJob.Of(Core.Instance, "n2"), []));

@@ -9,7 +9,7 @@ using Pryvd.Tests.Api;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>Programs joined over a local socket and a peer port, under a real guard.</summary>
+/// <summary>Streams to and from programs over the local socket and the peer port, with a real guard.</summary>
 public sealed class StreamTests : IAsyncLifetime
 {
     private readonly GuardLab _lab = new();

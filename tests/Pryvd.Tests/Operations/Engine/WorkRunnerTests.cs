@@ -12,7 +12,7 @@ using Pryvd.Tests.Agent.Drivers;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>R9, R12: what a job wants of a node is done once, whatever becomes of the daemon, and the job hears how it ended.</summary>
+/// <summary>R9, R12: a node runs a job's work once, even across daemon restarts, and reports the result to the job.</summary>
 public sealed class WorkRunnerTests : IAsyncLifetime
 {
     private readonly GuardLab _lab = new();
@@ -63,7 +63,7 @@ public sealed class WorkRunnerTests : IAsyncLifetime
         await _lab.Written("ran");
         await StopDaemonAsync();
 
-        // As after a boot: the guard's processes are gone, and a guard that was never asked knows none.
+        // Simulates a reboot: the old processes are gone, and the new guard knows none of them.
         await using var other = new GuardLab();
         Daemon(other.Driver, "second").Look([(3, work)], _daemon.Token);
         await EndOf(work, WorkState.Lost);
@@ -143,7 +143,7 @@ public sealed class WorkRunnerTests : IAsyncLifetime
         await EndOf(work, WorkState.Done);
         daemon.Look([(1, work)], _daemon.Token);
 
-        // Whatever was begun before has begun when this has ended.
+        // Once this work has finished, any work that was launched earlier has started too.
         daemon.Look([(1, work), (2, work with { Id = "1-8" })], _daemon.Token);
         await EndOf(work with { Id = "1-8" }, WorkState.Done);
         Assert.Equal([work.Id, "1-8"], _begun);
@@ -181,7 +181,7 @@ public sealed class WorkRunnerTests : IAsyncLifetime
 
     private JobWork Command(string script, string id = "1-7") => new() { Id = id, Node = new NodeId("id1"), Action = JobWork.Run, Command = $"cd {_lab.Folder} && {script}" };
 
-    /// <summary>One that has just begun, with what is on the disk.</summary>
+    /// <summary>Creates the runner of a newly started daemon, with the state that is on disk.</summary>
     private WorkRunner Daemon(IDriver driver, string boot = "first", IReadOnlyList<WorkKind>? kinds = null)
     {
         var processes = new JobProcess(driver, _memory, new AgentPaths(_lab.Folder), "n1");

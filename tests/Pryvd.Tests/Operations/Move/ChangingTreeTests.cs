@@ -11,18 +11,19 @@ using Pryvd.Tests.Outside;
 namespace Pryvd.Tests.Operations;
 
 /// <summary>
-/// S1: a home is copied by the code that moves homes, while a program changes it at random and the connection breaks now and then. When the program has
-/// ended, the last copy brings all that is there then. The seed gives what the program does; when the copy reads what is up to the machine.
+/// S1: the production move code copies a home while a program changes it at random and the connection occasionally breaks. After
+/// the program exits, the final pass must produce an exact copy. The seed determines the changes; the timing of the copy is not
+/// deterministic.
 /// </summary>
 public sealed class ChangingTreeTests : IAsyncLifetime
 {
     private const int SeedsInCi = 6;
 
-    /// <summary>Most of the time each waits.</summary>
+    /// <summary>Seeds run in parallel because each spends most of its time waiting.</summary>
     private const int AtOnce = 10;
     private const string Program = "tests/Pryvd.Tests/Operations/Move/changing_tree.py";
 
-    /// <summary>After which a copy that hangs is begun again.</summary>
+    /// <summary>A copy that makes no progress for this long is restarted.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(6);
 
     private readonly GuardLab _lab = new();
@@ -49,7 +50,7 @@ public sealed class ChangingTreeTests : IAsyncLifetime
 
     private static int Number(string variable, int or) => int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number) ? number : or;
 
-    /// <returns>Empty when all is well.</returns>
+    /// <returns>An empty string if the copy matches the home.</returns>
     private async Task<string> ProblemAsync(int seed)
     {
         var (home, copy) = ($"{_lab.Folder}/home-{seed}", $"{_lab.Folder}/copy-{seed}");
@@ -83,7 +84,7 @@ public sealed class ChangingTreeTests : IAsyncLifetime
         using var changing = Start("change", $"{seed}", home);
         try
         {
-            // The first copies begin anew as often as a daemon is restarted.
+            // Repeats the initial copy to simulate daemon restarts.
             for (var starts = random.Next(1, 4); starts > 0; starts--)
             {
                 await rounds.FirstAsync(verify: random.Next(4) == 0, CancellationToken.None);

@@ -4,7 +4,7 @@ using Pryvd.Operations.Work;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>S1: what became of a copy, and what people read of it.</summary>
+/// <summary>S1: how the outcome of a copy is classified and described.</summary>
 public sealed class CopyEndTests
 {
     private const int Killed = 137;

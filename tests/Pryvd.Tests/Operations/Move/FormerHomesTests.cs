@@ -10,7 +10,9 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>S1, invariant 11: what moves leave on a node is never taken for a home again, and goes when its time is over.</summary>
+/// <summary>
+/// S1, invariant 11: data that a move leaves on a node is never used as a home again, and is deleted when it expires.
+/// </summary>
 public sealed class FormerHomesTests : IDisposable
 {
     private const long Number = 17;
@@ -46,7 +48,9 @@ public sealed class FormerHomesTests : IDisposable
         Assert.Empty(Directory.GetDirectories(Path.GetDirectoryName(Home)!));
     }
 
-    /// <summary>It may be the last copy, and what the instance goes on with then may be older.</summary>
+    /// <summary>
+    /// The old home may be the last copy, and the data that the instance would otherwise continue with may be older.
+    /// </summary>
     [Fact]
     public void A_former_home_is_kept_while_the_node_that_has_the_home_is_silent_and_for_a_while_after_that()
     {
@@ -60,7 +64,7 @@ public sealed class FormerHomesTests : IDisposable
         Assert.Single(Tidy(state, Now.AddHours(50)));
     }
 
-    /// <summary>S7: people look for it when they bring the instance back, which may be days later.</summary>
+    /// <summary>S7: operators need the old home to recover the instance, possibly days later.</summary>
     [Fact]
     public void A_former_home_is_named_and_stays_when_the_node_of_the_present_one_was_taken_out()
     {
@@ -73,7 +77,9 @@ public sealed class FormerHomesTests : IDisposable
         Assert.Equal(["core/0.moved-17 2026-01-31"], CopyRetention.LeftBehind(Catalog.Scan()).Select(left => $"{left.Subject} {left.Expires:yyyy-MM-dd}"));
     }
 
-    /// <summary>S7: the instance went on elsewhere with a backup or with nothing, so what was written since is nowhere else.</summary>
+    /// <summary>
+    /// S7: the instance continued elsewhere from a backup or with no data, so the later writes exist only here.
+    /// </summary>
     [Fact]
     public void A_home_that_nobody_copied_is_put_aside_named_and_kept_for_longer()
     {
@@ -90,7 +96,9 @@ public sealed class FormerHomesTests : IDisposable
         Assert.False(Directory.Exists($"{Home}.moved-17"));
     }
 
-    /// <summary>S7: it went along with a move, and was lost there. A backup that came in its place may be older.</summary>
+    /// <summary>
+    /// S7: the data was moved and then lost on the new node. The backup that replaced it may be older than this copy.
+    /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -148,7 +156,7 @@ public sealed class FormerHomesTests : IDisposable
         Assert.Empty(Directory.GetFileSystemEntries(Path.GetDirectoryName(Home)!, "*copy*"));
     }
 
-    /// <summary>Rsync gives each file to its user at once, and goes on writing beside it.</summary>
+    /// <summary>rsync sets the owner of each file immediately, while it still writes other files in the same folder.</summary>
     [Fact]
     public void Only_the_daemon_can_enter_the_folder_of_a_copy_also_of_one_that_an_earlier_version_began()
     {
@@ -261,7 +269,7 @@ public sealed class FormerHomesTests : IDisposable
         var state = State(held with { Standby = Other }, JobState.Done);
         Assert.Contains("until 2026-01-02 12:00", Assert.Single(Tidy(state, Now)), StringComparison.Ordinal);
 
-        // It has its turn again, and a new one begins later.
+        // This node becomes the standby again, so a new retention period starts when it is replaced later.
         Assert.Empty(Tidy(State(held, JobState.Done), Now.AddHours(25)));
         Assert.Contains("until 2026-01-03 14:00", Assert.Single(Tidy(state, Now.AddHours(26))), StringComparison.Ordinal);
         Assert.Empty(Tidy(state with { Nodes = Nodes.Put(home with { State = NodeState.Dead }) }, Now.AddHours(51)));
@@ -271,7 +279,10 @@ public sealed class FormerHomesTests : IDisposable
         Assert.False(Directory.Exists(Paths.Standby(Make.Core0)));
     }
 
-    /// <summary>S8: with 'rollback: data' the former version goes on with the copy from before the update, also where the instance has moved to that meanwhile.</summary>
+    /// <summary>
+    /// S8: with 'rollback: data' the previous version continues from the pre-update copy, even if the instance has since moved to
+    /// the standby node.
+    /// </summary>
     [Fact]
     public void The_standby_of_an_instance_that_came_here_stays_while_its_update_may_need_the_copy_in_it()
     {
@@ -293,7 +304,10 @@ public sealed class FormerHomesTests : IDisposable
         Assert.False(Directory.Exists(standby.Path));
     }
 
-    /// <summary>After a holiday with all machines off, or with a wrong time server, what the instance has now may be lost, too.</summary>
+    /// <summary>
+    /// After all machines were off for a long time, or after a wrong time server, the instance's current data may be lost as
+    /// well.
+    /// </summary>
     [Fact]
     public void What_ended_while_the_node_was_off_or_by_a_leap_of_time_stays_for_another_day()
     {

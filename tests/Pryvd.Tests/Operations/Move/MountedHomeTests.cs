@@ -3,7 +3,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>S1: a home that cannot be put aside is not moved, which shows before anything stops.</summary>
+/// <summary>S1: a home that cannot be renamed is not moved, and this is detected before the instance is stopped.</summary>
 public sealed class MountedHomeTests
 {
     [Fact]

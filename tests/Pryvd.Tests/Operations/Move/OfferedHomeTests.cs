@@ -4,7 +4,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>S1: homes that leave a node at the same time do not disturb each other.</summary>
+/// <summary>S1: concurrent moves from the same node do not interfere with each other.</summary>
 public sealed class OfferedHomeTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -6,7 +6,9 @@ using Pryvd.Tests.Agent.Drivers;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>A node with a home, without a network: the same programs run, and now and then the connection to one breaks.</summary>
+/// <summary>
+/// Simulates the source node of a move without a network. It runs the real programs and breaks connections at random.
+/// </summary>
 internal sealed class TreeSource(IDriver driver, OfferedHome home, Random? random) : IHomeSource
 {
     private const int OneBreaksOf = 6;
@@ -41,7 +43,7 @@ internal sealed class TreeSource(IDriver driver, OfferedHome home, Random? rando
         }
     }
 
-    /// <summary>Who reads it hears that nothing more comes.</summary>
+    /// <summary>Closes the destination stream afterwards, so that its reader sees the end of the data.</summary>
     private static async Task DrainAsync(Stream output, Stream down, CancellationToken cancel)
     {
         await using (down)

@@ -7,7 +7,10 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>S7, invariant 11: an instance whose node is gone gets another one, and nothing starts there before somebody says with which data.</summary>
+/// <summary>
+/// S7, invariant 11: an instance whose node was removed gets another node, and does not start there until an operator chooses its
+/// data.
+/// </summary>
 public sealed class RehomeJobTests
 {
     private readonly MemoryRecords _records = MakeRunning.Cluster(3).Raised();
@@ -35,7 +38,7 @@ public sealed class RehomeJobTests
         Run(to);
         Assert.Equal((JobState.Done, new NodeId(node)), (Job.State, Core.Node));
 
-        // Its home counts as made, by this job: no folder there is taken for its data, and none is made.
+        // The home is recorded as created by this job, so the node neither adopts an existing folder nor creates an empty one.
         Assert.Equal((true, true, Job.Id), (Core.Wanted, Core.HomeMade, Core.HomeJob));
         Assert.False(LostHome.Is(_records.State, Core));
     }
@@ -53,7 +56,7 @@ public sealed class RehomeJobTests
     {
         _records.Apply(Make.Dismiss("n2"));
         Run("", isFull: true);
-        Assert.Equal((JobState.Failed, "core/0 gets no other node: all are full"), (Job.State, Job.Message));
+        Assert.Equal((JobState.Failed, "core/0 cannot be assigned to another node: all are full"), (Job.State, Job.Message));
         Assert.True(LostHome.Is(_records.State, Core));
     }
 

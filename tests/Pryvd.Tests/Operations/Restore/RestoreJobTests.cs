@@ -6,16 +6,16 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>S5: what an instance with the data of a backup says of it decides whether it keeps that.</summary>
+/// <summary>S5: an instance keeps restored data only if its checks pass with that data.</summary>
 public sealed class RestoreJobTests
 {
     private readonly MemoryRecords _records = MakeRunning.Cluster(1).Raised();
     private readonly List<string> _done = [];
 
-    /// <summary>From the start of the instance on.</summary>
+    /// <summary>Whether the node becomes unreachable when the instance starts.</summary>
     private bool _isAway;
 
-    /// <summary>A hook of a container sees the data only when it runs.</summary>
+    /// <summary>A container's hook can see the data only while the container runs.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -27,10 +27,10 @@ public sealed class RestoreJobTests
 
         Assert.Equal(isGood ? JobState.Done : JobState.Failed, Job.State);
         Assert.Equal(isGood ? ["fetch", "put", "hook check_restore"] : ["fetch", "put", "hook check_restore", "put back"], _done);
-        Assert.True(isGood || Job.Message.Contains("has its former data again: the hook check_restore on n1 failed: it is empty", StringComparison.Ordinal), Job.Message);
+        Assert.True(isGood || Job.Message.Contains("has its previous data again: the hook check_restore on n1 failed: it is empty", StringComparison.Ordinal), Job.Message);
     }
 
-    /// <summary>The data was saved between freeze and thaw, and says so also after a restart.</summary>
+    /// <summary>The data was saved between freeze and thaw, so it is still marked as frozen after a restart.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -42,7 +42,7 @@ public sealed class RestoreJobTests
         Assert.Equal(isGood ? JobState.Done : JobState.Failed, Job.State);
     }
 
-    /// <summary>It may serve there, with what people write meanwhile.</summary>
+    /// <summary>The instance may be serving on the unreachable node, and a rollback would lose those writes.</summary>
     [Fact]
     public void Nothing_is_taken_back_while_the_node_is_cut_off_and_the_instance_has_its_time_anew_after_that()
     {
@@ -53,7 +53,7 @@ public sealed class RestoreJobTests
             Step(isGood: true);
         }
 
-        Assert.True(Job.IsOpen && Job.Message.Contains("n1, where db/0 starts with it, does not answer", StringComparison.Ordinal), Job.Message);
+        Assert.True(Job.IsOpen && Job.Message.Contains("n1, where db/0 is starting with the restored data, does not answer", StringComparison.Ordinal), Job.Message);
         var cutOff = Job.Changed;
         _isAway = false;
         Step(isGood: true);
@@ -64,7 +64,9 @@ public sealed class RestoreJobTests
         Assert.Equal(["fetch", "put"], _done);
     }
 
-    /// <summary>The instance may have moved to a node that has one from before an earlier update, and hours of writes are missing in that.</summary>
+    /// <summary>
+    /// The instance may have moved to a node whose copy is from before an earlier update and lacks hours of writes.
+    /// </summary>
     [Fact]
     public void S8_the_copy_from_before_an_update_is_the_newest_one_that_its_nodes_have()
     {
@@ -101,7 +103,10 @@ public sealed class RestoreJobTests
 
     private Job Job => _records.State.Jobs.Values.Last();
 
-    /// <summary>The leader looks once, the node does what it shall, and the planner starts what nobody holds.</summary>
+    /// <summary>
+    /// Runs one round: the leader steps the job, the node does its work, and the planner starts the instance unless a job has
+    /// locked it.
+    /// </summary>
     private void Step(bool isGood)
     {
         var held = _records.Assigned("db", 0);
@@ -121,7 +126,16 @@ public sealed class RestoreJobTests
 
     private WorkResult Do(JobWork work, bool isGood)
     {
-        var name = work.Command.StartsWith(RestoreJob.Back, StringComparison.Ordinal) ? "put back" : work.Action == JobWork.Hook ? $"{work.Action} {work.Command}" : work.Action;
+        var name = work.Action;
+        if (work.Command.StartsWith(RestoreJob.Back, StringComparison.Ordinal))
+        {
+            name = "put back";
+        }
+        else if (work.Action == JobWork.Hook)
+        {
+            name = $"{work.Action} {work.Command}";
+        }
+
         if (!_done.Contains(name))
         {
             _done.Add(name);

@@ -8,7 +8,9 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>S5, invariant 11: a backup takes the place of a home, and gives it back, also when the daemon dies between any two steps.</summary>
+/// <summary>
+/// S5, invariant 11: a backup replaces a home, and can be rolled back, even if the daemon dies between any two steps.
+/// </summary>
 public sealed class RestoredHomesTests : IDisposable
 {
     private const long Job = 7;
@@ -57,7 +59,7 @@ public sealed class RestoredHomesTests : IDisposable
             Directory.Move(home, restored);
         }
 
-        // People may have written to it meanwhile.
+        // The restored data is kept after the rollback, because users may have written to it.
         Assert.Equal($"{home}.former-1", Homes.TakeBack(_order, Job, Now));
         Homes.TakeBack(_order, Job, Now);
         Assert.Equal(("restored", Now.AddDays(1)), (Content($"{home}.former-1"), HomeMarker.Read($"{home}.former-1")!.KeptUntil));
@@ -103,7 +105,7 @@ public sealed class RestoredHomesTests : IDisposable
         Assert.Equal(("present", true), (Content(former), HomeMarker.Read(former)!.KeptUntil > Now));
     }
 
-    /// <summary>The hook that copies the primary runs as that user.</summary>
+    /// <summary>The hook that copies the primary's data runs as the component's user.</summary>
     [RootFact]
     public void An_emptied_home_belongs_to_the_user_of_the_component()
     {

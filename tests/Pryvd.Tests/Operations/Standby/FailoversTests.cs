@@ -6,7 +6,9 @@ using Pryvd.Tests.Planning;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>S8: with <c>home: standby</c> an instance goes on by itself, once its home has been gone for long enough.</summary>
+/// <summary>
+/// S8: with <c>home: standby</c> an instance fails over automatically once its home has been unavailable for long enough.
+/// </summary>
 public sealed class FailoversTests
 {
     [Fact]
@@ -25,7 +27,7 @@ public sealed class FailoversTests
         Assert.Empty(Due(now + world.State.Settings.StandbyAfterMs - 1));
         Assert.Single(Due(now + world.State.Settings.StandbyAfterMs));
 
-        // On an older disk there may still be more than in the standby, and then a person decides.
+        // An older disk may still have newer data than the standby. In that case an operator must decide.
         var held = world.State.Running.Assignments.Find(new InstanceId("db", 0))!;
         var later = now + world.State.Settings.StandbyAfterMs;
         foreach (var (diskMs, count) in new[] { (later - 1_000, 0), (later - 2_000, 0), (later - 2_001, 1) })

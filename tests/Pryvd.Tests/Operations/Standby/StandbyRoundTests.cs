@@ -15,8 +15,8 @@ using Pryvd.Tests.Outside;
 namespace Pryvd.Tests.Operations;
 
 /// <summary>
-/// S8: rounds copy a home while a program changes it at random and the connection breaks now and then. The whole copy is always the home as it was at one moment. The seed gives what
-/// the program does; when a round reads is up to the machine.
+/// S8: rounds copy a home while a program changes it at random and the connection occasionally breaks. The complete copy must
+/// always be a consistent snapshot of the home. The seed determines the changes; the timing of the rounds is not deterministic.
 /// </summary>
 public sealed class StandbyRoundTests : IAsyncLifetime
 {
@@ -46,7 +46,7 @@ public sealed class StandbyRoundTests : IAsyncLifetime
         Assert.True(whole >= count, $"only {whole} rounds of {count * Rounds} were whole");
     }
 
-    /// <summary>To look at so many files would take longer than it may stand still.</summary>
+    /// <summary>Scanning so many files would take longer than the instance may be paused.</summary>
     [ProgramFact("rsync", asRoot: true)]
     [Trait("requirement", "S8")]
     public async Task S8_a_home_with_many_files_that_rests_is_copied_without_a_hold()
@@ -68,7 +68,7 @@ public sealed class StandbyRoundTests : IAsyncLifetime
         Assert.False(source.WasHeld);
     }
 
-    /// <summary>After a wrong restore or 'component forget-data' it is the last good copy.</summary>
+    /// <summary>After a mistaken restore or 'component forget-data', the standby has the last good copy.</summary>
     [ProgramFact("rsync", asRoot: true)]
     [Trait("requirement", "S8")]
     public async Task S8_what_a_standby_had_is_put_aside_when_the_instance_got_other_data()
@@ -165,7 +165,7 @@ public sealed class StandbyRoundTests : IAsyncLifetime
 
     private static int Number(string variable, int or) => int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number) ? number : or;
 
-    /// <returns>What differs, empty when nothing does; and how many rounds made a new copy.</returns>
+    /// <returns>The differences (empty if there are none), and the number of rounds that produced a new copy.</returns>
     private async Task<(string Problem, int Whole)> ProblemAsync(int seed)
     {
         var (home, random, now) = ($"{_lab.Folder}/home-{seed}", new Random(seed), 0L);
@@ -183,14 +183,14 @@ public sealed class StandbyRoundTests : IAsyncLifetime
             {
                 try
                 {
-                    // A daemon that was restarted knows nothing but what is on the disk.
+                    // Each round is a new object, like a restarted daemon that knows only what is on disk.
                     var copy = await new StandbyRound(_lab.Driver, folder, source, progress, () => ++now, TimeSpan.FromSeconds(20)) { Large = seed % 2 == 0 ? 1 : HotFiles.Large }.RunAsync(CancellationToken.None);
                     moments[copy.MomentMs] = source.Moment;
                     rounds++;
                 }
                 catch (WorkException)
                 {
-                    // The connection broke. What was whole before is still.
+                    // The connection broke. The previous complete copy must still be intact.
                 }
 
                 if (folder.Whole is { } whole && await CompareAsync(moments[whole.MomentMs], folder.TreeOf(whole.Tree)) is { Length: > 0 } problem)
@@ -212,7 +212,7 @@ public sealed class StandbyRoundTests : IAsyncLifetime
         }
     }
 
-    /// <summary>The marker is touched with each look at the home.</summary>
+    /// <summary>Resets the marker's timestamp first, because every scan of the home touches it.</summary>
     private static async Task<string> CompareAsync(string moment, string tree)
     {
         foreach (var folder in new[] { moment, tree })
@@ -235,7 +235,9 @@ public sealed class StandbyRoundTests : IAsyncLifetime
         return said;
     }
 
-    /// <summary>The other node without a network. While its program stands still, the home is kept as it is then, for comparison.</summary>
+    /// <summary>
+    /// Simulates the source node without a network. While the program is paused, it copies the home for later comparison.
+    /// </summary>
     private sealed class HeldTree(IDriver driver, OfferedHome home, int program, string moments, Random? random) : IHomeSource
     {
         private const int OneBreaksOf = 12;
@@ -247,7 +249,7 @@ public sealed class StandbyRoundTests : IAsyncLifetime
 
         public bool WasHeld { get; private set; }
 
-        /// <summary>A copy of the home as it was when it stood still last.</summary>
+        /// <summary>Path of the copy of the home that was taken during the last pause.</summary>
         public string Moment => $"{moments}-{_moments}";
 
         public async Task<SourceEnd> JoinAsync(string what, Stream up, Stream down, CancellationToken cancel)
@@ -295,7 +297,7 @@ public sealed class StandbyRoundTests : IAsyncLifetime
             WasHeld = true;
             Signal("STOP");
 
-            // It ends what it asked the kernel for before.
+            // The process finishes its current system call before it stops.
             while (!File.ReadAllText($"/proc/{program}/stat").Contains(") T ", StringComparison.Ordinal))
             {
                 Thread.Yield();

@@ -6,7 +6,7 @@ using Pryvd.Guard.Containers;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>A container engine as far as take-overs ask one: containers with labels, mounts and a state.</summary>
+/// <summary>A fake of the container engine API that take-overs use: containers with labels, mounts and a state.</summary>
 public sealed class FakeEngine : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("pryvd-engine-").FullName;
@@ -14,7 +14,7 @@ public sealed class FakeEngine : IDisposable
     private readonly List<JsonObject> _containers = [];
     private readonly Action<string> _hear;
 
-    /// <param name="hear">Gets what is told to containers, such as "stop web".</param>
+    /// <summary>Starts the fake. The callback receives each action on a container, such as "stop web".</summary>
     public FakeEngine(Action<string> hear)
     {
         _hear = hear;
@@ -27,7 +27,7 @@ public sealed class FakeEngine : IDisposable
 
     internal Engine Engine => new(SocketPath);
 
-    /// <summary>What it refuses next, such as "stop web".</summary>
+    /// <summary>An action that fails once, such as "stop web".</summary>
     public string? Refuses { get; set; }
 
     public FakeEngine Add(string name, string project = "wiki", string? needs = "", string restart = "no", string status = "running", string[]? environment = null, params (string Volume, string Source, string Target)[] mounts)
@@ -52,7 +52,7 @@ public sealed class FakeEngine : IDisposable
         return this;
     }
 
-    /// <summary>Each container with its state and policy: "db running always".</summary>
+    /// <summary>Each container with its state and restart policy, such as "db running always".</summary>
     public IReadOnlyList<string> Containers => [.. _containers.Select(item => $"{item["Id"]} {item["State"]!["Status"]} {item["HostConfig"]!["RestartPolicy"]!["Name"]}")];
 
     public void Dispose()

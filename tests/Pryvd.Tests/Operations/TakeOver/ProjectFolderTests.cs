@@ -4,7 +4,7 @@ using Pryvd.Specs;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>What a project has goes to where its parts will find it.</summary>
+/// <summary>A project's volumes are copied to the folders where the component's parts expect them.</summary>
 public sealed class ProjectFolderTests
 {
     private static readonly string Unnamed = new('a', 64);
@@ -28,7 +28,7 @@ public sealed class ProjectFolderTests
             Places(Wiki, Volume("web", "wiki_files", "/srv"), Volume("db", "wiki_files", "/backup"), Volume("db", "wiki_db", "/var/db"), new ProjectMount("web", "", "/etc/conf", "/conf", IsWritable: false)));
     }
 
-    /// <summary>An image can want folders kept that the compose file does not name.</summary>
+    /// <summary>An image can declare volumes that the compose file does not name.</summary>
     [Fact]
     public void A_volume_without_a_name_comes_along_and_so_does_one_within_another()
     {

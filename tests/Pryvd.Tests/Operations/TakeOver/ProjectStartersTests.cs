@@ -4,7 +4,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>M14: what would bring a project back that was taken over.</summary>
+/// <summary>M14: units, crontabs and scripts that would start a project again after a take-over.</summary>
 public sealed class ProjectStartersTests : IDisposable
 {
     private const string Unit = """
@@ -60,7 +60,7 @@ public sealed class ProjectStartersTests : IDisposable
         Write("opt/start.sh", "#!/bin/sh\ncat /opt/pipe\ncd /srv/wiki\ndocker compose up -d\n");
         Write("etc/cron.daily/images", "#!/bin/sh\ncd /srv/wiki\ndocker compose pull\ndocker compose up -d\n");
 
-        // Nobody writes to it, so who reads it waits for ever.
+        // This FIFO has no writer, so reading it would block forever.
         using (var made = Process.Start("mkfifo", _root.In("opt/pipe")))
         {
             made.WaitForExit();

@@ -5,7 +5,9 @@ using Pryvd.Operations.Work;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>The steps of a take-over, and what each failure leads to: the project as it was, and never both at once.</summary>
+/// <summary>
+/// Tests the steps of a take-over. Any failure restores the project, and the project and the instance never run at the same time.
+/// </summary>
 public sealed class TakeOverTests : IDisposable
 {
     private static readonly string[] AsBefore = ["db running always", "web running no", "job exited no"];
@@ -15,7 +17,7 @@ public sealed class TakeOverTests : IDisposable
     private readonly FakeEngine _engine;
     private readonly Successor _successor;
 
-    /// <summary>A step that fails, such as "apply".</summary>
+    /// <summary>The name of the step that fails, such as "apply".</summary>
     private string _broken = "";
 
     public TakeOverTests()
@@ -97,7 +99,7 @@ public sealed class TakeOverTests : IDisposable
         Assert.False(Folder.IsLeft());
     }
 
-    /// <summary>The next daemon takes the component out of the cluster. The project runs on meanwhile.</summary>
+    /// <summary>The next daemon removes the component from the cluster. The project runs in the meantime.</summary>
     [Fact]
     public async Task The_project_comes_back_without_a_daemon()
     {
@@ -135,7 +137,7 @@ public sealed class TakeOverTests : IDisposable
         Assert.False(Folder.IsLeft());
     }
 
-    /// <summary>What podman-compose makes first is needed by the others.</summary>
+    /// <summary>podman-compose creates dependencies before the containers that need them.</summary>
     [Fact]
     public void Containers_without_written_needs_start_in_the_order_in_which_they_were_made()
     {
@@ -174,7 +176,7 @@ public sealed class TakeOverTests : IDisposable
 
         public Task UntilHealthyAsync() => step("healthy");
 
-        /// <summary>Whether there is a daemon that can ask the cluster.</summary>
+        /// <summary>Whether a daemon is running to forward requests to the cluster.</summary>
         public bool HasDaemon { get; set; } = true;
 
         public async Task<bool> RemoveAsync()

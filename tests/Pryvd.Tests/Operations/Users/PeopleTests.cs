@@ -1,6 +1,9 @@
 namespace Pryvd.Tests.Operations;
 
-/// <summary>S9: people come, write, move and are erased, and others get their names, while instances stop and come back from old backups.</summary>
+/// <summary>
+/// S9: users are added, write, move and are erased, and their names are reused, while instances stop and are restored from old
+/// backups.
+/// </summary>
 public sealed class PeopleTests
 {
     private const int Steps = 150;
@@ -30,7 +33,7 @@ public sealed class PeopleTests
         }
     }
 
-    /// <summary>M14: nothing but the record of the cluster tells that the home is an older one.</summary>
+    /// <summary>M14: only the cluster's state shows that the home is an older copy.</summary>
     [Fact]
     public async Task S9_nobody_who_was_erased_comes_back_with_an_older_disk()
     {

@@ -22,8 +22,9 @@ using JobWork = Pryvd.Model.Jobs.JobWork;
 namespace Pryvd.Tests.Operations;
 
 /// <summary>
-/// A component that has a file for each of its users, with the real log, jobs, homes, markers and hooks of one node. Beside it stands what each person has written:
-/// a list, and nothing cleverer. Each line has the number of its person, so that people of the same name can be told apart.
+/// A component with one file per user, running on the real log, jobs, homes, markers and hooks of one node. The reference model
+/// is a simple list of the lines that each person wrote. Each line carries its person's number, which distinguishes successive
+/// owners of the same name.
 /// </summary>
 internal sealed class PeopleWorld : IDisposable
 {
@@ -37,12 +38,15 @@ internal sealed class PeopleWorld : IDisposable
     private readonly HookRunner _hooks;
     private readonly FormerUsers _former;
 
-    /// <summary>Of those who live now, by name.</summary>
+    /// <summary>The active users, by name.</summary>
     private readonly Dictionary<string, Person> _people = new(StringComparer.Ordinal);
 
     private readonly List<(int Instance, string Folder, IReadOnlySet<int> Late)> _backups = [];
 
-    /// <summary>Of each instance the persons who came since its node looked last. A copy that is made now may not know them, if others had their names there before.</summary>
+    /// <summary>
+    /// For each instance, the persons added since its node last polled. A backup made now may not know them if their names had
+    /// previous owners there.
+    /// </summary>
     private readonly HashSet<int>[] _late = [.. Enumerable.Range(0, Instances).Select(_ => new HashSet<int>())];
 
     private readonly bool[] _runs = new bool[Instances];
@@ -84,7 +88,7 @@ internal sealed class PeopleWorld : IDisposable
 
     public bool IsKnown(string name) => _people.ContainsKey(name);
 
-    /// <summary>Whoever comes finds nothing.</summary>
+    /// <summary>Adds a user, who must not find any existing data.</summary>
     public Task<string> ComeAsync(string name, int instance)
     {
         Apply(Make.Envelope(envelope => envelope.AddUsers = new AddUsers { Component = Component, Users = { new UserRecord { Name = name, Home = instance } } }));
@@ -136,7 +140,10 @@ internal sealed class PeopleWorld : IDisposable
         return Done($"backup {_backups.Count - 1} of {instance}");
     }
 
-    /// <summary>People have what the backup has of them. It may be taken back, with all that was written since.</summary>
+    /// <summary>
+    /// Restores a backup, after which users have the data in it. The restore may be rolled back, which brings back everything
+    /// written since the backup.
+    /// </summary>
     public async Task<string> RestoreAsync(int number, bool isTakenBack)
     {
         if (_backups.Count == 0)
@@ -173,7 +180,7 @@ internal sealed class PeopleWorld : IDisposable
         return $"{instance} comes back with backup {number}{(isTakenBack ? ", which is taken back" : "")}";
     }
 
-    /// <summary>The machine comes back with its disk as it was at the last backup of the instance, which is all that there is of it.</summary>
+    /// <summary>Restarts the machine with its disk as it was at the last backup. The newer data is lost.</summary>
     public async Task ReturnAsync()
     {
         var (instance, disk, _) = _backups[^1];
@@ -190,7 +197,7 @@ internal sealed class PeopleWorld : IDisposable
         return Done($"{instance} stops");
     }
 
-    /// <summary>As an agent starts it: nobody is served before those who left are deleted.</summary>
+    /// <summary>Starts the instance as the agent does: the data of removed users is deleted before any user is served.</summary>
     public async Task<string> StartAsync(int instance)
     {
         if (!_runs[instance])
@@ -217,7 +224,7 @@ internal sealed class PeopleWorld : IDisposable
         return $"a look at {instance} after {later}";
     }
 
-    /// <summary>What can be read in instances that run is of those who live there, and all that they have written.</summary>
+    /// <summary>Asserts that running instances contain exactly the data that their active users have written.</summary>
     public void Check()
     {
         for (var instance = 0; instance < Instances; instance++)
@@ -230,7 +237,7 @@ internal sealed class PeopleWorld : IDisposable
         }
     }
 
-    /// <summary>As the leader and the node carry out a job.</summary>
+    /// <summary>Runs a job to completion, playing both the leader and the node.</summary>
     private async Task RunAsync(Job job)
     {
         Apply(Make.Envelope(envelope => envelope.PutJob = JobRecords.Of(new JobChange(job, []))));
@@ -320,7 +327,7 @@ internal sealed class PeopleWorld : IDisposable
     {
         public List<string> Written { get; } = [];
 
-        /// <summary>Of a copy, which may be of somebody else.</summary>
+        /// <summary>Replaces the expected lines with those from a backup, ignoring lines of another owner of the name.</summary>
         public void Has(IReadOnlyList<string> copied)
         {
             Written.Clear();

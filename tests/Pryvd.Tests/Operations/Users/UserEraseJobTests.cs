@@ -14,7 +14,9 @@ using JobWork = Pryvd.Model.Jobs.JobWork;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>S9: all data of a user goes. What is in whole copies of instances is listed with its end.</summary>
+/// <summary>
+/// S9: all data of a user is deleted. Data that remains in full copies of instances is listed with its expiry time.
+/// </summary>
 public sealed class UserEraseJobTests
 {
     private const long End = 1_900_000_000_000;
@@ -23,10 +25,10 @@ public sealed class UserEraseJobTests
     private readonly List<string> _done = [];
     private readonly Dictionary<string, WorkResult> _results = [];
 
-    /// <summary>What happens meanwhile, one each time that a node gets work.</summary>
+    /// <summary>Commands to apply during the job, one each time a node gets work.</summary>
     private readonly Queue<CommandEnvelope> _meanwhile = new();
 
-    /// <summary>What fails, each time.</summary>
+    /// <summary>The action that always fails.</summary>
     private string _broken = "";
 
     private string[] _backups = [$"{End} 3 backups of core/0"];
@@ -55,7 +57,7 @@ public sealed class UserEraseJobTests
     {
         Run();
 
-        Assert.Equal((JobState.Done, "the data of ana is deleted; what is left in whole copies of instances is listed with its end"), (Job.State, Job.Message));
+        Assert.Equal((JobState.Done, "the data of ana is deleted; data that remains in full copies of instances is listed with its expiry time"), (Job.State, Job.Message));
         Assert.Equal(["user-hook delete core/1", "user-hook delete core/0", "user-forget core/1 core/0", "user-remains core/1 core/0"], _done);
         Assert.Equal(["the data in core/1 on n1", "the data in core/0 on n1", "2 backups of ana", "the former data of core/1"], Job[UserEraseJob.Deleted].Split('\n').Select(line => line.Split(' ', 2)[1]));
         Assert.StartsWith($"{End} 3 backups of core/0\n0 the standby of core/0\n", Job[UserEraseJob.Remains], StringComparison.Ordinal);
@@ -77,7 +79,7 @@ public sealed class UserEraseJobTests
         Run();
 
         Assert.Equal(JobState.Done, Job.State);
-        Assert.Contains("core/0, which does not run", Job[UserEraseJob.Remains], StringComparison.Ordinal);
+        Assert.Contains("core/0, which is not running", Job[UserEraseJob.Remains], StringComparison.Ordinal);
         Assert.True(Former.Single(user => user.Instance.Ordinal == 0).IsDue);
     }
 
@@ -92,7 +94,7 @@ public sealed class UserEraseJobTests
         Assert.Equal(["core/0 False", "core/1 True"], Former.Select(user => $"{user.Instance} {user.IsDue}"));
     }
 
-    /// <summary>Its instances are recorded as healthy still.</summary>
+    /// <summary>The instances of the dead node are still recorded as healthy.</summary>
     [Fact]
     public void S9_nobody_waits_for_a_node_that_is_dead()
     {

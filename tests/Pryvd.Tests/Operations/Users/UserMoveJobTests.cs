@@ -7,7 +7,7 @@ using Pryvd.Tests.Commands;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>S2: whatever goes wrong at whichever step, the user has one home with all that was written.</summary>
+/// <summary>S2: whichever step fails, the user ends up with one home that has all written data.</summary>
 public sealed class UserMoveJobTests
 {
     public static TheoryData<string> Steps => [.. UserMoveJob.Kind.Steps.Select(step => step.Name)];
@@ -79,13 +79,13 @@ public sealed class UserMoveJobTests
         world.RequireAtHome(UserMoveWorld.Source);
     }
 
-    /// <summary>Without marks the last copy takes as long as the first.</summary>
+    /// <summary>Without cursors, the final copy takes as long as the first.</summary>
     [Fact]
     public void Who_could_not_write_for_too_long_is_never_frozen()
     {
         var world = new UserMoveWorld { CopyTakes = TimeSpan.FromSeconds(6), HasMarks = false };
         world.Until(job => world.IsFrozen(UserMoveWorld.Source) || !job.IsOpen);
-        Assert.Contains("takes 6 s, longer than ana may be unable to write", world.Job.Message, StringComparison.Ordinal);
+        Assert.Contains("takes 6 s, longer than the writes of ana may be frozen", world.Job.Message, StringComparison.Ordinal);
         world.RequireAtHome(UserMoveWorld.Source);
     }
 
@@ -115,7 +115,7 @@ public sealed class UserMoveJobTests
         world.RequireAtHome(step is "copy" or "switch" ? UserMoveWorld.Source : UserMoveWorld.Target);
     }
 
-    /// <summary>Nobody waits for the copy that the former home keeps.</summary>
+    /// <summary>The old copy that the source retains does not block other operations.</summary>
     [Fact]
     public void A_user_at_the_new_home_can_be_saved_and_removed_which_deletes_the_former_copy_at_once()
     {
@@ -172,7 +172,7 @@ public sealed class UserMoveJobTests
         Assert.InRange(world.Ticked, due, due + (UserMoveWorld.Keep / 2));
     }
 
-    /// <summary>The target had more by then, which nobody knows any more.</summary>
+    /// <summary>The target already has newer data from the first copy, which the restore has discarded on the source.</summary>
     [Fact]
     public void A_user_whose_instance_gets_a_backup_between_two_copies_has_exactly_that_data()
     {
@@ -199,7 +199,9 @@ public sealed class UserMoveJobTests
         world.RequireAtHome(UserMoveWorld.Source);
     }
 
-    /// <summary>Data that came to an instance while it was copied to another node may be missing there.</summary>
+    /// <summary>
+    /// An instance may have been stopped for a move to another node, and data imported during that move may be missing there.
+    /// </summary>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]

@@ -12,12 +12,12 @@ using JobWork = Pryvd.Model.Jobs.JobWork;
 namespace Pryvd.Tests.Operations;
 
 /// <summary>
-/// Two instances with a user who writes all the time, the real rules of the job and the real commands. Hooks do what they shall, or fail where a test
-/// says so, before they have done it or after.
+/// Two instances and a user who writes continuously, with the real job rules and commands. Hooks are simulated, and a test can
+/// make one fail before or after it takes effect.
 /// </summary>
 internal sealed class UserMoveWorld
 {
-    /// <summary>How long the former home keeps its copy.</summary>
+    /// <summary>How long the previous home retains its copy.</summary>
     public static readonly TimeSpan Keep = TimeSpan.FromMinutes(1);
 
     private const int TickMs = 100;
@@ -49,19 +49,18 @@ internal sealed class UserMoveWorld
 
     public User User => Records.FindUser("core", "ana")!;
 
-    /// <summary>Work at whose hook something goes wrong, once: the hook and whether it had its effect.</summary>
+    /// <summary>A hook that fails once, and whether it takes effect before failing.</summary>
     public (string Hook, bool HasDone)? Fault { get; set; }
 
-    /// <summary>A hook that never ends.</summary>
+    /// <summary>The name of a hook that never returns.</summary>
     public string Hangs { get; set; } = "";
 
-    /// <summary>How long one copy takes.</summary>
     public TimeSpan CopyTakes { get; set; }
 
-    /// <summary>Whether import says how far the data is there.</summary>
+    /// <summary>Whether the import hook returns a cursor, which allows incremental copies.</summary>
     public bool HasMarks { get; set; } = true;
 
-    /// <summary>What the nodes of these instances say is not heard.</summary>
+    /// <summary>Nodes that do no work and whose reports do not arrive.</summary>
     public HashSet<NodeId> Silent { get; } = [];
 
     /// <summary>The standby that every instance has; null for none.</summary>
@@ -87,7 +86,9 @@ internal sealed class UserMoveWorld
         Assert.True(reply.Code == ReplyCodes.Ok, reply.Message);
     }
 
-    /// <summary>The user has one home, writes there, and misses nothing; nothing is left elsewhere.</summary>
+    /// <summary>
+    /// Asserts that the user has one home, can write there and has lost nothing, and that no data remains elsewhere.
+    /// </summary>
     public void RequireAtHome(InstanceId home)
     {
         Assert.Equal(home, User.Instance);
@@ -98,7 +99,7 @@ internal sealed class UserMoveWorld
         Assert.All(_sides.Where(side => side.Key != home), side => Assert.Equal((null, false), (side.Value.Data, side.Value.IsFrozen)));
     }
 
-    /// <summary>The source gets the data of a backup, which has only the first event, and everything goes on from there.</summary>
+    /// <summary>Restores the source from a backup that has only the first write. Writing continues from there.</summary>
     public void RestoreSource()
     {
         Apply(MakeRunning.Decide(MakeRunning.Decision(Records, "stop", "core", 0)));
@@ -107,15 +108,15 @@ internal sealed class UserMoveWorld
         (_sides[Source].Data, _written) = ([1], 1);
     }
 
-    /// <summary>Another node leads, which has not seen for how long jobs have been as they are.</summary>
+    /// <summary>Simulates a new leader, which does not know how long each job has been in its current step.</summary>
     public void ChangeLeader() => _waited.Clear();
 
-    /// <summary>Since the beginning.</summary>
+    /// <summary>Simulated time since the start.</summary>
     public TimeSpan Ticked { get; private set; }
 
     public bool IsFrozen(InstanceId instance) => _sides[instance].IsFrozen;
 
-    /// <summary>Whether an instance has anything of the user.</summary>
+    /// <summary>Whether an instance has any data of the user.</summary>
     public bool HasData(InstanceId instance) => _sides[instance].Data is not null;
 
     private void Tick()
@@ -153,7 +154,7 @@ internal sealed class UserMoveWorld
         };
         if (JobRules.Next(job, input) is { } change)
         {
-            // What the state refuses is decided anew, as a leader does.
+            // If the command is rejected, the next tick decides again, as a leader does.
             Records.Apply(Make.Envelope(envelope => (envelope.Version, envelope.PutJob) = (2, JobRecords.Of(change))));
         }
     }
@@ -161,9 +162,16 @@ internal sealed class UserMoveWorld
     private void Do(Job job, JobWork work)
     {
         var move = UserMoveJob.Read(job)!;
-        var hooks = work.Action == JobWork.UserHook ? [work.Command.Split(' ')[0]]
-            : move.IsLast ? new[] { HookNames.Freeze, HookNames.Export, HookNames.Import, HookNames.Verify }
-            : [HookNames.Export, HookNames.Import];
+        string[] hooks;
+        if (work.Action == JobWork.UserHook)
+        {
+            hooks = [work.Command.Split(' ')[0]];
+        }
+        else
+        {
+            hooks = move.IsLast ? [HookNames.Freeze, HookNames.Export, HookNames.Import, HookNames.Verify] : [HookNames.Export, HookNames.Import];
+        }
+
         var side = work.Action == JobWork.UserHook && InstanceId.TryParse(work.Command.Split(' ')[1], out var instance) ? _sides[instance] : null;
         if (hooks.Contains(Hangs) && !work.Stop)
         {
@@ -217,7 +225,7 @@ internal sealed class UserMoveWorld
 
     private sealed class Side
     {
-        /// <summary>Null where nothing of the user is.</summary>
+        /// <summary>Null if this side has no data of the user.</summary>
         public List<int>? Data { get; set; }
 
         public bool IsFrozen { get; set; }

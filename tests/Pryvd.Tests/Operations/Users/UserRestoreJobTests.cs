@@ -3,7 +3,7 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>S5: whatever goes wrong at whichever step, a user has the data of the backup or what was there before, and can write.</summary>
+/// <summary>S5: whichever step fails, the user has either the backup's data or the previous data, and can write.</summary>
 public sealed class UserRestoreJobTests
 {
     public static TheoryData<string, bool, bool> Faults
@@ -64,7 +64,7 @@ public sealed class UserRestoreJobTests
     {
         var world = new UserRestoreWorld(isKnown, isTest: true);
         world.Until(job => !job.IsOpen);
-        Assert.Equal("backup 01234567 of ana is whole", world.Job.Message);
+        Assert.Equal("backup 01234567 of ana is complete", world.Job.Message);
         Assert.Equal((isKnown ? "new" : null, false), (world.Data, world.IsFrozen));
         Assert.Equal(isKnown, world.Records.FindUser("core", "ana") is not null);
     }
@@ -73,7 +73,8 @@ public sealed class UserRestoreJobTests
     {
         Assert.True(world.Job.State == state, world.Job.Message);
         var isRestored = state == JobState.Done;
-        Assert.Equal((isRestored ? "old" : isKnown ? "new" : null, false), (world.Data, world.IsFrozen));
+        var previous = isKnown ? "new" : null;
+        Assert.Equal((isRestored ? "old" : previous, false), (world.Data, world.IsFrozen));
         Assert.Equal(isRestored || isKnown ? new InstanceId("core", 0) : null, world.Records.FindUser("core", "ana")?.Instance);
     }
 }

@@ -10,7 +10,9 @@ using JobWork = Pryvd.Model.Jobs.JobWork;
 
 namespace Pryvd.Tests.Operations;
 
-/// <summary>A user whose data is brought back, with the real rules of the job and the real commands. The node does what each work shall do, or fails where a test says so.</summary>
+/// <summary>
+/// Restores a user's data with the real job rules and commands. The node's work is simulated, and a test can make it fail.
+/// </summary>
 internal sealed class UserRestoreWorld
 {
     private const int TickMs = 100;
@@ -20,8 +22,8 @@ internal sealed class UserRestoreWorld
     private LogIndex _seen;
     private int _waitedMs;
 
-    /// <param name="isKnown">Whether the cluster knows the user, who then has data.</param>
-    /// <param name="isTest">Whether the backup is only tried.</param>
+    /// <param name="isKnown">Whether the user exists in the cluster and has data.</param>
+    /// <param name="isTest">Whether the backup is only verified, not restored.</param>
     public UserRestoreWorld(bool isKnown, bool isTest = false)
     {
         Records = MakeRunning.Cluster(1).Raised();
@@ -43,12 +45,12 @@ internal sealed class UserRestoreWorld
 
     public Job Job => Records.State.Jobs.Values.Last();
 
-    /// <summary>Null where nothing of the user is.</summary>
+    /// <summary>Null if the instance has no data of the user.</summary>
     public string? Data { get; private set; }
 
     public bool IsFrozen { get; private set; }
 
-    /// <summary>Work that fails once, before it has done anything or after all of it.</summary>
+    /// <summary>Work that fails once, and whether it takes effect before failing.</summary>
     public (string Action, bool HasDone)? Fault { get; set; }
 
     public void Until(Func<Job, bool> isSo)

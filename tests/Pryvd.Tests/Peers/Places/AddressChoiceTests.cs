@@ -3,7 +3,7 @@ using Pryvd.Peers.Places;
 
 namespace Pryvd.Tests.Peers.Places;
 
-/// <summary>Which address of a machine its peers are told.</summary>
+/// <summary>Tests which of its addresses a machine advertises to its peers.</summary>
 public sealed class AddressChoiceTests
 {
     private static readonly MachineAddress Loopback = new(IPAddress.Loopback, false, false, true);
@@ -22,14 +22,14 @@ public sealed class AddressChoiceTests
     public void It_is_the_one_that_the_machine_speaks_to_its_peers_from(string? last, string sources, string chosen) =>
         Assert.Equal(chosen, Choose(last, sources, Docker, WayOut));
 
-    /// <summary>The switch, or the DHCP server, may start later than the machine, and containers' bridges earlier.</summary>
+    /// <summary>The switch or the DHCP server may start after the machine, while container bridges are already up.</summary>
     [Theory]
     [InlineData("-,-")]
     [InlineData("-")]
     public void It_stays_while_there_is_no_way_to_the_peers(string sources) =>
         Assert.Equal("10.20.0.3", Choose("10.20.0.3", sources, Loopback, Docker));
 
-    /// <summary>Peers at 127.0.0.1 are on this machine, or were told so by mistake: neither is a reason to tell others the same.</summary>
+    /// <summary>Peers at 127.0.0.1 are on this machine or are misconfigured. Neither is a reason to advertise loopback.</summary>
     [Fact]
     public void It_is_never_loopback_while_the_machine_has_another() =>
         Assert.Equal("10.20.0.3", Choose("127.0.0.1", "127.0.0.1,127.0.0.1", Loopback, Card));

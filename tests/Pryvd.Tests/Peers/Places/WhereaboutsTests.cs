@@ -67,7 +67,7 @@ public sealed class WhereaboutsTests
         var nowhere = await Assert.ThrowsAsync<RpcException>(() => _places.DialAsync("n", "record", At("nowhere")));
         Assert.Equal("nobody at here", nowhere.Status.Detail);
 
-        // The record names another network of the same machine.
+        // The record now has the machine's address on another network.
         Assert.Equal("here", await _places.DialAsync("n", "changed record", At("here")));
 
         Func<string, Task<string>> At(string place) => address =>

@@ -2,7 +2,7 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Tests.Specs.Compose;
 
-/// <summary>R11: what becomes of the services of a compose file, and what a person is told.</summary>
+/// <summary>R11: how the services of a compose file are converted to components, and which notes the operator gets.</summary>
 public sealed class ComposeFileTests
 {
     private const string Wiki = """
@@ -55,7 +55,7 @@ public sealed class ComposeFileTests
                 timeout: 30s
                 failures: 5
             restart:
-              unhealthy: false  # as in compose; leave it out to have an instance restarted that fails its checks
+              unhealthy: false  # as in compose; remove this to restart an instance that fails its checks
             data: [/var/lib/postgresql/data]
             container:
               cap_add: [SYS_NICE]
@@ -92,13 +92,13 @@ public sealed class ComposeFileTests
             [
                 "3: networks: a container uses the network of its node",
                 "9: depends_on: components start at the same time",
-                "10: ports: the program listens on its node itself, so it is reached at port 3000, not 8080",
-                "12: DB_PASSWORD: looks like a secret, and is not in the file; set it in the cluster with 'sed -n s/^DB_PASSWORD=//p .env | pryvd var set --secret --string DB_PASSWORD=-' (also line 22)",
-                "12: db.address: 'db' does not resolve here; give its address with 'pryvd var set db.address=ADDRESS'",
-                "15: volumes: does not come along by itself; docs/import.md says how to bring the files of a volume along (also line 23)",
+                "10: ports: the program listens directly on its node, so it is reached at port 3000, not 8080",
+                "12: DB_PASSWORD: looks like a secret, so it was left out of the file; set it in the cluster with 'sed -n s/^DB_PASSWORD=//p .env | pryvd var set --secret --string DB_PASSWORD=-' (also line 22)",
+                "12: db.address: 'db' does not resolve in pryvd; set its address with 'pryvd var set db.address=ADDRESS'",
+                "15: volumes: the data is not copied automatically; docs/import.md explains how to copy the files of a volume (also line 23)",
                 "16: volumes: /etc/wiki.conf is not mounted; write it under 'files' with 'mount: /etc/wiki.conf'",
-                "17: labels: nothing reads labels here",
-                "19: ports: port 5432 of 'db' was closed to other machines in compose, and is open here",
+                "17: labels: pryvd does not use labels",
+                "19: ports: port 5432 of 'db' was closed to other machines in compose, but is open in pryvd",
             ],
             Import(Wiki).Notes.Select((note, i) => $"{note.Line}: {note.Key}: {note.Advice}"), Begins);
     }
@@ -144,7 +144,7 @@ public sealed class ComposeFileTests
     [Theory]
     [InlineData("build: ./app", "docker build -t web ./app && docker save -o web.tar web")]
     [InlineData("build: { context: app, dockerfile: app/Debug, target: run }", "docker build -t web -f app/Debug --target run app && docker save -o web.tar web")]
-    [InlineData("tty: true", "there is no image")]
+    [InlineData("tty: true", "has no image")]
     public void Without_an_image_it_is_said_how_to_make_one(string settings, string said)
     {
         var imported = Import($"services: {{ web: {{ {settings} }} }}");
@@ -164,7 +164,7 @@ public sealed class ComposeFileTests
     [InlineData("ports: ['127.0.0.1:80:80', '443', 53:53/udp, 3000-3001:4000-4001]", "ports:\n  http: 80\n  https: 443\n  tcp-4000: 4000  # 3000 in compose\n  tcp-4001: 4001  # 3001 in compose\n")]
     [InlineData("ports: [{ target: 8080, published: '8080', name: web, protocol: tcp }]\nexpose: [9000, '8080']", "ports:\n  web: 8080\n  tcp-9000: 9000\n")]
     [InlineData("command: run --url=http://web:80/ $GONE $${GONE}", "command: [run, \"--url=http://${PRYVD_ADDRESS}:80/\", \"${var.GONE}\", \"$${GONE}\"]\nports:\n  http: 80\n")]
-    [InlineData("healthcheck: { test: curl http://WEB/ }", "checks:\n  - command: [/bin/sh, -c, \"curl http://${PRYVD_ADDRESS}/\"]\n    every: 30s\n    timeout: 30s\nrestart:\n  unhealthy: false  # as in compose; leave it out to have an instance restarted that fails its checks\n")]
+    [InlineData("healthcheck: { test: curl http://WEB/ }", "checks:\n  - command: [/bin/sh, -c, \"curl http://${PRYVD_ADDRESS}/\"]\n    every: 30s\n    timeout: 30s\nrestart:\n  unhealthy: false  # as in compose; remove this to restart an instance that fails its checks\n")]
     [InlineData("labels: [t.http.routers.a.rule=Host(`a.example`), t.http.services.a.loadbalancer.server.port=8008]\nports: ['8448:8448']", "ports:\n  tcp-8448: 8448\n  tcp-8008: 8008\nroutes:\n  a.example: tcp-8008\n")]
     [InlineData("environment: { VIRTUAL_HOST: 'a.example,b.example', VIRTUAL_PORT: 81 }", "environment:\n  VIRTUAL_HOST: \"a.example,b.example\"\n  VIRTUAL_PORT: 81\nports:\n  tcp-81: 81\nroutes:\n  a.example: tcp-81\n  b.example: tcp-81\n")]
     [InlineData("environment: [VIRTUAL_HOST=]", "environment:\n  VIRTUAL_HOST: \"\"\nports:\n  http: 80\n")]
@@ -199,27 +199,27 @@ public sealed class ComposeFileTests
     [InlineData("build: ./app", "build", "'docker compose build' on the node")]
     [InlineData("volumes: ['./Webfile:/etc/Webfile']", "volumes", "/etc/Webfile is not mounted")]
     [InlineData("sysctls: [net.core.somaxconn=1024]", "sysctls", "in /etc/sysctl.d")]
-    [InlineData("ports: ['2222:22']", "ports", "the SSH server of most nodes")]
+    [InlineData("ports: ['2222:22']", "ports", "port 22 for their SSH server")]
     [InlineData("environment: { discovery.type: single }", "discovery.type", "letters, digits and _")]
     [InlineData("env_file: gone.env", "env_file", "gone.env cannot be read")]
     [InlineData("command: a $GONE", "GONE", "pryvd var set GONE=VALUE")]
-    [InlineData("user: $GONE", "GONE", "is empty here")]
+    [InlineData("user: $GONE", "GONE", "is left empty")]
     [InlineData("command: a 'b", "command", "a quote is not closed")]
     [InlineData("command: npm install && npm start", "command", "drops '&& npm start'")]
     [InlineData("environment: [VIRTUAL_HOST=a.example, VIRTUAL_PATH=/api, VIRTUAL_DEST=/]", "VIRTUAL_HOST", "only requests for /api")]
     [InlineData("env_file: secret.env", "API_KEY", "'sed -n s/^API_KEY=//p secret.env | pryvd var set --secret --string API_KEY=-'")]
     [InlineData("env_file: secret.env", "STORE_PASSWORD", "a file that has only the value")]
-    [InlineData("stop_signal: SIGFOO", "web", "would refuse this component: 'SIGFOO' is no signal to stop with")]
-    [InlineData("volumes: [data:relative]", "web", "would refuse this component: 'relative' is no folder")]
+    [InlineData("stop_signal: SIGFOO", "web", "would refuse this component: 'SIGFOO' is not a valid stop signal")]
+    [InlineData("volumes: [data:relative]", "web", "would refuse this component: 'relative' is not a valid, unique folder")]
     [InlineData("mem_limit: much", "mem_limit", "'much' is not a size")]
-    [InlineData("ports: [web]", "ports", "'web' is no port")]
+    [InlineData("ports: [web]", "ports", "'web' is not a valid port")]
     [InlineData("depends_on: [db]", "depends_on", "no setting gives the address of db")]
     [InlineData("secrets: [password]", "secrets", "pryvd var set --secret NAME=@FILE")]
     [InlineData("configs: [site]", "configs", "under 'files'")]
-    [InlineData("extends: { file: other.yaml, service: web }", "extends", "names a service that is not there")]
-    [InlineData("healthcheck: { interval: 5s }", "healthcheck", "part of the image")]
-    [InlineData("imagee: x", "imagee", "misspelt")]
-    [InlineData("deploy: { update_config: { order: start-first } }", "update_config", "one after the other")]
+    [InlineData("extends: { file: other.yaml, service: web }", "extends", "a service that was not found")]
+    [InlineData("healthcheck: { interval: 5s }", "healthcheck", "defined in the image")]
+    [InlineData("imagee: x", "imagee", "check the spelling")]
+    [InlineData("deploy: { update_config: { order: start-first } }", "update_config", "one at a time")]
     public void Somebody_who_must_decide_is_told(string settings, string key, string said) =>
         Assert.Contains(Import(Service(settings)).Notes, note => note.Key == key && note.Advice.Contains(said, StringComparison.Ordinal) && note.Line >= 2);
 
@@ -233,7 +233,7 @@ public sealed class ComposeFileTests
             + "memswap_limit models network_mode networks oom_kill_disable oom_score_adj pid pids_limit platform ports post_start pre_stop privileged profiles provider pull_policy read_only restart "
             + "runtime scale secrets security_opt shm_size stdin_open stop_grace_period stop_signal storage_opt sysctls tmpfs tty ulimits use_api_socket user userns_mode uts volumes volumes_from working_dir").Split(' ');
 
-        Assert.All(keys, key => Assert.DoesNotContain(Import(Service($"{key}: [a]")).Notes, note => note.Advice.Contains("misspelt", StringComparison.Ordinal)));
+        Assert.All(keys, key => Assert.DoesNotContain(Import(Service($"{key}: [a]")).Notes, note => note.Advice.Contains("check the spelling", StringComparison.Ordinal)));
     }
 
     [Theory]
@@ -252,8 +252,8 @@ public sealed class ComposeFileTests
     [Theory]
     [InlineData("network_mode: none", "had no network")]
     [InlineData("network_mode: 'service:vpn'", "only through 'vpn'")]
-    [InlineData("networks: [inside]", "closed to other machines")]
-    [InlineData("networks: { inside: { aliases: [a] } }", "closed to other machines")]
+    [InlineData("networks: [inside]", "only internal networks")]
+    [InlineData("networks: { inside: { aliases: [a] } }", "only internal networks")]
     [InlineData("networks: [inside, outside]", null)]
     [InlineData("network_mode: host", null)]
     [InlineData("tty: true", null)]
@@ -262,7 +262,7 @@ public sealed class ComposeFileTests
         var imported = Import($"networks: {{ inside: {{ internal: true }}, outside: }}\n{Service(settings)}");
 
         Assert.Equal(said is not null, imported.Components[0].Yaml.Contains("\ncount: 0  # ", StringComparison.Ordinal));
-        Assert.Equal(said is not null, imported.Notes.Any(note => note.Key == "web" && note.Advice.Contains(said ?? "does not run", StringComparison.Ordinal)));
+        Assert.Equal(said is not null, imported.Notes.Any(note => note.Key == "web" && note.Advice.Contains(said ?? "is not started", StringComparison.Ordinal)));
     }
 
     [Theory]
@@ -299,12 +299,12 @@ public sealed class ComposeFileTests
 
     [Theory]
     [InlineData("a: b: c", 1, "not YAML")]
-    [InlineData("", 1, "there are no services here")]
-    [InlineData("services: {}", 1, "there are no services here")]
-    [InlineData("web: { image: x }", 1, "there are no services here")]
-    [InlineData("services:\n\tweb:\n", 2, "a tab stands here")]
+    [InlineData("", 1, "no services found")]
+    [InlineData("services: {}", 1, "no services found")]
+    [InlineData("web: { image: x }", 1, "no services found")]
+    [InlineData("services:\n\tweb:\n", 2, "found a tab")]
     [InlineData("services:\n  web:\n", 2, "has no settings")]
-    [InlineData("services:\n  a: { image: x }\n  ../b: { image: x }\n", 3, "no name for a component")]
+    [InlineData("services:\n  a: { image: x }\n  ../b: { image: x }\n", 3, "not a valid component name")]
     public void What_is_no_compose_file_is_refused_with_the_reason(string yaml, int line, string said)
     {
         var imported = Import(yaml);
@@ -314,7 +314,7 @@ public sealed class ComposeFileTests
         Assert.Contains(said, imported.Fault.Message, StringComparison.Ordinal);
     }
 
-    // What has no 'restart' may run only once, which has tests of its own.
+    // Adds 'restart: always' by default, because a service without it may become run-once, which is tested separately.
     private static string Service(string settings) => $"services:\n  web:\n    image: x\n    {(settings.Contains("restart", StringComparison.Ordinal) ? "" : "restart: always\n    ")}{settings.Replace("\n", "\n    ", StringComparison.Ordinal)}\n";
 
     private static bool Begins(string expected, string said) => said.StartsWith(expected, StringComparison.Ordinal);

@@ -4,7 +4,7 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Tests.Specs.Compose;
 
-/// <summary>R11: a compose project becomes one component that runs as written, and only what really differs is said.</summary>
+/// <summary>R11: a compose project becomes one component that runs as written, and only real differences get a note.</summary>
 public sealed class ComposeProjectTests
 {
     private const string Wiki = """
@@ -95,7 +95,7 @@ public sealed class ComposeProjectTests
                   grace: 1m
 
             """, project.Yaml);
-        Assert.Equal(["1: secrets: DB_PASSWORD: not in the component"], project.Notes.Select(note => $"{note.Line}: {note.Key}: {note.Advice[..33]}"));
+        Assert.Equal(["1: secrets: DB_PASSWORD: left out of the component"], project.Notes.Select(note => $"{note.Line}: {note.Key}: {note.Advice[..38]}"));
         Assert.Equal("geheim", Assert.Single(project.Secrets, secret => secret.Key == "DB_PASSWORD").Value);
     }
 
@@ -185,28 +185,28 @@ public sealed class ComposeProjectTests
     }
 
     [Theory]
-    [InlineData("volumes: ['./full:/data']", "volumes", "what ./full holds does not come along by itself")]
-    [InlineData("volumes: ['./gone.conf:/etc/gone.conf:ro']", "volumes", "./gone.conf does not come along")]
+    [InlineData("volumes: ['./full:/data']", "volumes", "the data in ./full is not copied automatically")]
+    [InlineData("volumes: ['./gone.conf:/etc/gone.conf:ro']", "volumes", "./gone.conf was not imported")]
     [InlineData("build: .", "build", "docker compose build")]
-    [InlineData("scale: 300", "scale", "has 300 containers in compose, and one here")]
-    [InlineData("depends_on: { other: { condition: service_healthy } }", "depends_on", "waits only until 'other' runs")]
+    [InlineData("scale: 300", "scale", "has 300 containers in compose, but gets one in pryvd")]
+    [InlineData("depends_on: { other: { condition: service_healthy } }", "depends_on", "waits only until 'other' is running")]
     [InlineData("networks: [closed]", "networks", "'internal: true'")]
     [InlineData("volumes: [remote:/films]", "volumes", "the engine mounts remote for each container")]
-    [InlineData("volumes: [bound:/films]", "volumes", "what /srv/films holds does not come along by itself")]
-    [InlineData("volumes: [old:/films]", "volumes", "what old holds does not come along by itself")]
+    [InlineData("volumes: [bound:/films]", "volumes", "the data in /srv/films is not copied automatically")]
+    [InlineData("volumes: [old:/films]", "volumes", "the data in old is not copied automatically")]
     [InlineData("networks: [proxy]", "proxy", "is shared with other projects")]
     [InlineData("ports: ['10.0.0.1:53:53', '53:53/udp']", "ports", "53/udp is left out")]
-    [InlineData("ports: ['10.0.0.1:80:80', '10.0.0.2:80:81']", "ports", "80 leads to 81 of 'web'")]
-    [InlineData("networks: [apart]", "networks", "such as web and other, can reach each other here")]
+    [InlineData("ports: ['10.0.0.1:80:80', '10.0.0.2:80:81']", "ports", "host port 80 is published for both port 81 of 'web'")]
+    [InlineData("networks: [apart]", "networks", "such as web and other, can reach each other")]
     [InlineData("ulimits: { nofile: many }", "ulimits", "'nofile=many' is left out")]
     [InlineData("stop_signal: SIGFOO", "services", "would refuse this component: 'SIGFOO'")]
-    [InlineData("imagee: x", "imagee", "misspelt")]
+    [InlineData("imagee: x", "imagee", "check the spelling")]
     [InlineData("command: a $GONE", "GONE", "pryvd var set --scope component/mywiki GONE=VALUE")]
-    [InlineData("volumes: ['${GONE}:/films:rslave']", "GONE", "has no value and is empty here")]
+    [InlineData("volumes: ['${GONE}:/films:rslave']", "GONE", "has no value and is left empty")]
     public void What_really_differs_is_said(string settings, string key, string said) =>
         Assert.Contains(Import(Service(settings)).Notes, note => note.Key == key && note.Advice.Contains(said, StringComparison.Ordinal));
 
-    /// <summary>Many settings are optional, and an instance waits for variables of the cluster.</summary>
+    /// <summary>Many variables are optional, and an instance would wait for any cluster variable that is not set.</summary>
     [Fact]
     public void What_runs_next_has_no_value_where_compose_has_none_and_waits_only_for_what_must_have_one()
     {
@@ -252,7 +252,7 @@ public sealed class ComposeProjectTests
 
             """, project.Yaml);
         Assert.Equal([], project.Notes);
-        Assert.Contains("write 'name'", Import("x-pryvd: { component: a }\nservices: { web: { image: x } }").Fault?.ToString(), StringComparison.Ordinal);
+        Assert.Contains("set 'name'", Import("x-pryvd: { component: a }\nservices: { web: { image: x } }").Fault?.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -261,7 +261,7 @@ public sealed class ComposeProjectTests
         var project = Import(Service("volumes: ['./full:/full:ro']"));
 
         Assert.Contains("data: { full: /full }", project.Yaml, StringComparison.Ordinal);
-        Assert.Contains("what ./full holds does not come along by itself", Assert.Single(project.Notes).Advice, StringComparison.Ordinal);
+        Assert.Contains("the data in ./full is not copied automatically", Assert.Single(project.Notes).Advice, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -310,7 +310,7 @@ public sealed class ComposeProjectTests
         Assert.Equal(("y", "far"), (parts[2].Image!.Name, parts[2].Command[0]));
     }
 
-    /// <summary>The program may have changed since what was copied then.</summary>
+    /// <summary>The program may have changed the files since they were copied.</summary>
     [Fact]
     public void What_was_taken_over_stays_when_the_same_project_is_applied()
     {
@@ -350,7 +350,7 @@ public sealed class ComposeProjectTests
     private static ImportedProject Import(string yaml, string profiles = "", bool isTakenOver = false, bool isApplied = false, IReadOnlyList<ComponentSpec>? versions = null) => ComposeProject.Import("compose.yaml", yaml, new ComposeSurroundings(
         name => name switch { "HOME" => "/home/ana", "SHELL_VAR" => "Shell!", "COMPOSE_PROFILES" => profiles, _ => null },
         file => file switch { ".env" => "DB_PASSWORD=geheim\n", "common.yaml" => "services: { far: { command: far }, near: { extends: far } }", "./key.txt" => "geheim", "./full/a" or "./gone.conf" => null, _ => "text\n" },
-        file => file is "./conf" or "./full" ? false : file.EndsWith(".conf", StringComparison.Ordinal) ? true : null)
+        file => file switch { "./conf" or "./full" => false, _ => file.EndsWith(".conf", StringComparison.Ordinal) ? true : (bool?)null })
     {
         Folder = "/srv/My Wiki",
         IsTakenOver = isTakenOver,

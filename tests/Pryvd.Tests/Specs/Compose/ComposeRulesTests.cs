@@ -7,7 +7,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Specs.Compose;
 
-/// <summary>R14: what a compose project says in several files is imported by the rules of compose's specification.</summary>
+/// <summary>R14: a compose project that spans several files is imported according to the compose specification.</summary>
 public sealed class ComposeRulesTests
 {
     private const int Projects = 400;
@@ -35,7 +35,7 @@ public sealed class ComposeRulesTests
         }
     }
 
-    /// <summary>The simple reading above is that of docker compose 2 itself.</summary>
+    /// <summary>Checks the reference model in <see cref="RandomProject"/> against the real docker compose 2.</summary>
     [JudgedFact]
     public void Docker_compose_reads_the_same()
     {
@@ -66,7 +66,7 @@ public sealed class ComposeRulesTests
         }
     }
 
-    /// <summary>Two places show the same files exactly where they do in compose.</summary>
+    /// <summary>Asserts that two mounts share files if and only if they do in compose.</summary>
     private static void RequireOneTree(RandomProject project, ComponentSpec spec, string why)
     {
         var mounts = spec.Parts.SelectMany(part => project.VolumesOf(part.Name).GroupBy(volume => volume.Value).Select(same => same.First()).Where(volume => part.Folders.ContainsKey(volume.Key))
@@ -80,14 +80,25 @@ public sealed class ComposeRulesTests
         }
     }
 
-    /// <summary>As the program gets it.</summary>
+    /// <summary>Returns the text as the program would receive it.</summary>
     private static string Filled(string text) => Placeholders.Fill(text, name => $"({name})");
 
-    /// <summary>The way from one folder to another in it; null where it is not there.</summary>
-    private static string? Below(string path, string folder) => path == folder ? "" : path.StartsWith(folder + "/", StringComparison.Ordinal) ? path[folder.Length..] : null;
+    /// <summary>Returns the rest of the path below the folder, or null if the path is not inside the folder.</summary>
+    private static string? Below(string path, string folder)
+    {
+        if (path == folder)
+        {
+            return "";
+        }
 
-    private static string Written(PortSpec port) =>
-        $"{(port.IsLocal ? "127.0.0.1:" : port.Address.Length > 0 ? $"{port.Address}:" : "")}{port.Fixed}:{port.Inside}{(port.Protocol == PortProtocol.Udp ? "/udp" : "")}";
+        return path.StartsWith(folder + "/", StringComparison.Ordinal) ? path[folder.Length..] : null;
+    }
+
+    private static string Written(PortSpec port)
+    {
+        var address = port.IsLocal ? "127.0.0.1" : port.Address;
+        return $"{(address.Length > 0 ? $"{address}:" : "")}{port.Fixed}:{port.Inside}{(port.Protocol == PortProtocol.Udp ? "/udp" : "")}";
+    }
 
     private static string Port(JsonElement port)
     {
@@ -99,7 +110,7 @@ public sealed class ComposeRulesTests
 
     private static IEnumerable<JsonElement> Items(JsonElement service, string key) => service.TryGetProperty(key, out var list) && list.ValueKind == JsonValueKind.Array ? list.EnumerateArray() : [];
 
-    /// <summary>What it prints can be read again, so a dollar is doubled.</summary>
+    /// <summary>'docker compose config' prints a valid compose file, so each dollar sign in it is doubled.</summary>
     private static string Plain(JsonElement text) => text.GetString()!.Replace("$$", "$", StringComparison.Ordinal);
 
     private static ComponentSpec Spec(ImportedProject project, string why)
@@ -110,7 +121,7 @@ public sealed class ComposeRulesTests
         return Assert.Single(specs);
     }
 
-    /// <summary>Path of docker compose 2; null where there is none.</summary>
+    /// <summary>Returns the path of docker compose 2, or null if it is not installed.</summary>
     internal static string? Judge() => new[] { "/usr/libexec/docker/cli-plugins/docker-compose", "/usr/lib/docker/cli-plugins/docker-compose", "/usr/bin/docker-compose", Environment.GetEnvironmentVariable("DOCKER_COMPOSE") }
         .OfType<string>().FirstOrDefault(path => File.Exists(path) && Run(path, "/", "version", "--short") is ['2' or '3' or '5', ..]);
 
@@ -127,7 +138,7 @@ public sealed class ComposeRulesTests
     }
 }
 
-/// <summary>A test that asks docker compose 2, and is skipped where that is not installed.</summary>
+/// <summary>Marks a test that runs docker compose 2. The test is skipped if that is not installed.</summary>
 public sealed class JudgedFactAttribute : FactAttribute
 {
     public JudgedFactAttribute() => Skip = ComposeRulesTests.Judge() is null ? "docker compose 2 is not installed" : null;

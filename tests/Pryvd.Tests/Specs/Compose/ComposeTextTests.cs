@@ -7,7 +7,7 @@ using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Tests.Specs.Compose;
 
-/// <summary>The small languages inside compose files, and how texts are written into component files.</summary>
+/// <summary>Tests the small syntaxes inside compose files, and how strings are written to component files.</summary>
 public sealed class ComposeTextTests
 {
     [Theory]

@@ -4,7 +4,7 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Tests.Specs.Compose;
 
-/// <summary>R11: a program finds its own data again after each change of its project, and never that of another.</summary>
+/// <summary>R11: after any change to its project, a program finds its own data again and never another program's.</summary>
 public sealed class ProjectFoldersTests
 {
     [Theory]
@@ -18,7 +18,7 @@ public sealed class ProjectFoldersTests
     [InlineData("web site:/www, web ./up:/www/files", "web ./up2:/www/files, web site:/www", "site/files site")]
     public void A_folder_keeps_its_name_whatever_else_the_project_has(string before, string now, string names) => Assert.Equal(names, Names(now, [.. before.Split("; ").AsEnumerable().Reverse().Select(version => Spec(version))]));
 
-    /// <summary>They took the last name of the path.</summary>
+    /// <summary>Earlier releases named a folder after the last segment of its path.</summary>
     [Theory]
     [InlineData("gitea data:/data, grafana data-2:/data", "grafana ./grafana/data:/data", "data-2")]
     [InlineData("gitea data:/data, grafana data-2:/data", "forgejo ./forgejo/data:/data, grafana ./grafana/data:/data", "forgejo-data data-2")]
@@ -30,8 +30,8 @@ public sealed class ProjectFoldersTests
 
     private static string Names(string services, IReadOnlyList<ComponentSpec> versions) => string.Join(' ', Import(services, versions).Folders.Select(folder => folder.Home));
 
-    /// <param name="services">Each as NAME SOURCE:TARGET.</param>
-    /// <param name="isNamed">Whether the sources are the names of the folders.</param>
+    /// <param name="services">Comma-separated mounts, each as "NAME SOURCE:TARGET".</param>
+    /// <param name="isNamed">Whether the sources are used directly as folder names.</param>
     private static ComponentSpec Spec(string services, bool isNamed = false)
     {
         var yaml = isNamed ? $"component: x\nhome: move\nparts:\n{string.Concat(Each(services).Select(service => $"  {service.Key}: {{ image: x, data: {{ {string.Join(", ", service.Select(volume => volume.Replace(":", ": ", StringComparison.Ordinal)))} }} }}\n"))}" : Import(services, []).Yaml;

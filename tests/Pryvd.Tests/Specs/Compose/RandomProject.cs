@@ -4,8 +4,9 @@ using Pryvd.Specs.Compose;
 namespace Pryvd.Tests.Specs.Compose;
 
 /// <summary>
-/// A compose project of several files that change, extend and include each other, and what the specification of compose makes of it. That is found in the simplest way: each service has layers, one
-/// for each place that says something of it, and a later one adds to those before or takes their place.
+/// Generates a compose project whose files override, extend and include each other, together with the result that the compose
+/// specification prescribes. The reference model is simple: a service has one layer for each definition, and a later layer adds
+/// to or replaces the earlier ones.
 /// </summary>
 internal sealed class RandomProject
 {
@@ -54,35 +55,46 @@ internal sealed class RandomProject
             Files[file] = (file == Main ? $"include: [{Inner}]\n" : "") + $"services:\n{string.Concat(services)}" + (file == Main ? "volumes: { data: , files: }\n" : "");
         }
 
-        // Volumes of an included file are its own.
+        // An included file must declare its own volumes.
         Files[Inner] += "volumes: { data: , files: }\n";
     }
 
-    /// <summary>By their paths from the first one on.</summary>
+    /// <summary>File contents by path, relative to the main file.</summary>
     public Dictionary<string, string> Files { get; } = new(StringComparer.Ordinal);
 
     public IEnumerable<string> Services => _layers.Keys;
 
-    /// <summary>What the service has under a key, each as it is written in its shortest form.</summary>
+    /// <summary>Returns the merged values of a service's key, each in its short syntax.</summary>
     public IReadOnlyList<string> Of(string service, string key)
     {
         var items = new List<string>();
         foreach (var said in _layers[service].Where(said => said.Key == key))
         {
-            items = said.Mark == Reset ? [] : said.Mark == Override || key == "command" ? [.. said.Items] : [.. items, .. said.Items.Where(item => key != "env_file" || !items.Contains(item))];
+            if (said.Mark == Reset)
+            {
+                items = [];
+            }
+            else if (said.Mark == Override || key == "command")
+            {
+                items = [.. said.Items];
+            }
+            else
+            {
+                items = [.. items, .. said.Items.Where(item => key != "env_file" || !items.Contains(item))];
+            }
         }
 
         return items;
     }
 
-    /// <summary>Variables of the files in their order, then the service's own.</summary>
+    /// <summary>Returns the variables of the env files in order, overridden by the service's own environment.</summary>
     public SortedDictionary<string, string> EnvironmentOf(string service)
     {
         var own = Of(service, "environment").Select(item => item.Split('=', 2)).GroupBy(item => item[0]).ToDictionary(same => same.Key, same => same.Last()[1], StringComparer.Ordinal);
         var all = new SortedDictionary<string, string>(StringComparer.Ordinal);
         foreach (var file in Of(service, "env_file"))
         {
-            // Each file as it reads with the variables that it may name.
+            // The expected content of each file, after interpolating the variables that it can refer to.
             var before = all.GetValueOrDefault("A", "");
             foreach (var (name, value) in file switch
             {
@@ -99,7 +111,7 @@ internal sealed class RandomProject
         return all;
     }
 
-    /// <summary>Folders by their places in the container. Of several for one place the last counts.</summary>
+    /// <summary>Returns the source folders by mount target. If a target occurs several times, the last one wins.</summary>
     public SortedDictionary<string, string> VolumesOf(string service)
     {
         var all = new SortedDictionary<string, string>(StringComparer.Ordinal);
@@ -115,10 +127,11 @@ internal sealed class RandomProject
 
     private T Any<T>(params IReadOnlyList<T> items) => items[_random.Next(items.Count)];
 
-    /// <param name="service">What it is said of.</param>
-    /// <param name="name">Its name in the file.</param>
-    /// <param name="folder">Where the paths of the file begin.</param>
-    /// <param name="more">Further lines.</param>
+    /// <summary>Adds a random definition of a service to a file.</summary>
+    /// <param name="service">The service that the definition applies to.</param>
+    /// <param name="name">The name under which the file defines it.</param>
+    /// <param name="folder">The folder that the file's paths are relative to.</param>
+    /// <param name="more">Additional lines of YAML.</param>
     private void Say(string service, string name, string file, string folder, IReadOnlyList<string> more)
     {
         var layers = _layers.TryGetValue(service, out var known) ? known : _layers[service] = [];
@@ -134,7 +147,7 @@ internal sealed class RandomProject
         (_texts.TryGetValue(file, out var texts) ? texts : _texts[file] = []).Add(string.Join('\n', [.. lines, .. more]) + "\n");
     }
 
-    /// <summary>How it stands in a file, and what it means.</summary>
+    /// <summary>Returns a random value as it is written in the file, and its resolved meaning.</summary>
     private (string Written, string Meant) Item(string key, string folder)
     {
         switch (key)
@@ -144,7 +157,12 @@ internal sealed class RandomProject
                 return ($"{name}={value.Item1}", $"{name}={value.Item2}");
             case "env_file":
                 var file = folder == "common" ? "common/a.env" : Any("a.env", "b.env");
-                return folder == "inner" ? ($"../{file}", file) : folder == "common" ? ("./a.env", file) : (file, file);
+                return folder switch
+                {
+                    "inner" => ($"../{file}", file),
+                    "common" => ("./a.env", file),
+                    _ => (file, file),
+                };
             case "command":
                 var word = Any("run", "--level=2", "it all", "$$HOME");
                 return ($"\"{word}\"", word.Replace("$$", "$", StringComparison.Ordinal));
@@ -160,6 +178,6 @@ internal sealed class RandomProject
         }
     }
 
-    /// <param name="Mark">What it does to earlier layers; empty for adding.</param>
+    /// <summary>One definition of a key. Its tag is !override or !reset, or empty if it adds to the earlier layers.</summary>
     private sealed record Said(string Key, string Mark, IReadOnlyList<string> Items);
 }

@@ -2,7 +2,7 @@ using Pryvd.Specs.Compose;
 
 namespace Pryvd.Tests.Specs.Compose;
 
-/// <summary>What a project was started with, its containers tell.</summary>
+/// <summary>The variables that a project was started with are inferred from its running containers.</summary>
 public sealed class RunningVariablesTests
 {
     [Theory]

@@ -7,7 +7,7 @@ using Pryvd.Tests.Identity;
 
 namespace Pryvd.Tests.Specs.Compose;
 
-/// <summary>R11: whatever place of a compose project has a password or key, the component has a variable there.</summary>
+/// <summary>R11: every password or key in a compose project is replaced with a variable in the component.</summary>
 public sealed class SecretsOfProjectsTests
 {
     private const string Shop = """
@@ -92,7 +92,9 @@ public sealed class SecretsOfProjectsTests
     public void A_secret_has_one_variable_wherever_it_stands(string settings, string written) => Assert.Contains(
         written, Import($"services:\n  web:\n    image: x\n    {settings}\n  db: {{ image: y, environment: {{ ROOT_PASSWORD: root, DB_PASSWORD: Sesam-0ffne }} }}\n").Yaml.Replace("\\", "", StringComparison.Ordinal), StringComparison.Ordinal);
 
-    /// <summary>Former versions of the component name what the cluster has, also where two databases stood in another order.</summary>
+    /// <summary>
+    /// Earlier versions of the component refer to the existing variables, so these must not change when services are reordered.
+    /// </summary>
     [Theory]
     [InlineData("two, one", "DB_PASSWORD_2, DB_PASSWORD")]
     [InlineData("two", "DB_PASSWORD_2")]
@@ -128,7 +130,9 @@ public sealed class SecretsOfProjectsTests
         Assert.Equal(project.Yaml, Import(yaml, kept).Yaml);
     }
 
-    /// <summary>Its file is on the machine of somebody else, or the variable was not exported this time.</summary>
+    /// <summary>
+    /// The secret's file may be on another operator's machine, or its environment variable may not be exported this time.
+    /// </summary>
     [Fact]
     public void A_secret_that_is_not_here_keeps_the_variable_of_the_present_version()
     {
@@ -143,7 +147,7 @@ public sealed class SecretsOfProjectsTests
         Assert.Contains("'pryvd var set --scope component/shop --secret --string pass_2=@FILE'", project.Notes.Single(note => note.Key == "pass").Advice, StringComparison.Ordinal);
     }
 
-    /// <summary>The first has its name already when the second, whose value is not here, gets one.</summary>
+    /// <summary>The first secret already has the name when the second one, whose value is unavailable, needs it.</summary>
     [Fact]
     public void A_secret_that_somebody_sets_by_hand_keeps_its_variable_beside_one_of_the_same_name()
     {
@@ -166,11 +170,11 @@ public sealed class SecretsOfProjectsTests
         File.WriteAllText(folder.In("big.conf"), new string('x', 200_000));
         var project = ComposeProject.Import("compose.yaml", "services: { web: { image: x, configs: [big] } }\nconfigs: { big: { file: ./big.conf } }\n", ComposeFolder.Of(_ => null, folder.In("compose.yaml"), folder.In(".")));
 
-        Assert.Contains(project.Notes, note => note.Advice.Contains("does not come along", StringComparison.Ordinal));
+        Assert.Contains(project.Notes, note => note.Advice.Contains("was not imported", StringComparison.Ordinal));
         Assert.DoesNotContain("big.conf", project.Yaml, StringComparison.Ordinal);
     }
 
-    /// <summary>As Traefik keeps all its certificates in one file.</summary>
+    /// <summary>Traefik, for example, keeps all its certificates and keys in one large file.</summary>
     [Theory]
     [InlineData(100_000, true)]
     [InlineData(1_100_000, false)]
@@ -186,10 +190,12 @@ public sealed class SecretsOfProjectsTests
 
         Assert.DoesNotContain("kkkkkkkk", project.Yaml, StringComparison.Ordinal);
         Assert.Equal(isTaken ? [text, text] : [], project.Secrets.Values);
-        Assert.Equal(isTaken ? 0 : 3, project.Notes.Count(note => note.Advice.Contains("come along", StringComparison.Ordinal)));
+        Assert.Equal(isTaken ? 0 : 3, project.Notes.Count(note => note.Advice.Contains("was not imported", StringComparison.Ordinal) || note.Advice.Contains("is not copied", StringComparison.Ordinal)));
     }
 
-    /// <summary>Examples have passwords that are words, and settings speak of passwords without having one.</summary>
+    /// <summary>
+    /// Example projects use ordinary words as passwords, and some settings mention passwords without containing one.
+    /// </summary>
     [Theory]
     [InlineData("command: postgres -c password_encryption=scram-sha-256 -c max_connections=200")]
     [InlineData("command: [--password-file=/run/secrets/x, --token-ttl, 1h, --secret, /run/secrets/y, --no-password, --name=postgres]")]

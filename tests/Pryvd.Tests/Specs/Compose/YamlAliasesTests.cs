@@ -27,7 +27,7 @@ public sealed class YamlAliasesTests
     [Theory]
     [InlineData("a: *b\n", 1, "no anchor &b")]
     [InlineData("a: &a [*a]\n", 1, "no anchor &a")]
-    [InlineData("a: &a text\nb:\n  <<: *a\n", 3, "<< takes the alias of a map")]
+    [InlineData("a: &a text\nb:\n  <<: *a\n", 3, "<< requires an alias of a map")]
     public void What_cannot_be_followed_is_named(string yaml, int line, string said)
     {
         var fault = YamlTreeReader.Read("f", yaml, hasAliases: true).Fault!;
@@ -48,5 +48,5 @@ public sealed class YamlAliasesTests
     [InlineData("a: &a 1\n")]
     [InlineData("a: !x 1\n")]
     [InlineData("a: *a\n")]
-    public void Component_files_have_none_of_this(string yaml) => Assert.Contains("are not read here", YamlTreeReader.Read("", yaml).Fault!.Message, StringComparison.Ordinal);
+    public void Component_files_have_none_of_this(string yaml) => Assert.Contains("are not supported here", YamlTreeReader.Read("", yaml).Fault!.Message, StringComparison.Ordinal);
 }

@@ -42,7 +42,7 @@ public sealed class CrontabTests
             """ + Here, imported.Components[1].Yaml);
         Assert.Equal(
         [
-            "/etc/cron.d/app:6: MAILTO: output is not sent to ana@example.com; 'pryvd logs' shows it, and 'pryvd status' names what failed (also line 7)",
+            "/etc/cron.d/app:6: MAILTO: output is not mailed to ana@example.com; 'pryvd logs' shows it, and 'pryvd status' lists failed runs (also line 7)",
             "/etc/cron.d/app:6: line: delete it from the crontab when you apply the component, or it runs twice (also line 7)",
         ], imported.Notes.Select(note => note.ToString()));
     }
@@ -65,8 +65,8 @@ public sealed class CrontabTests
 
     [Theory]
     [InlineData("@reboot a", 1, "when it is applied")]
-    [InlineData("# x\n0~30 3 * * * a", 2, "is no schedule")]
-    [InlineData("0 3 * * * a\nwhatever", 2, "left out")]
+    [InlineData("# x\n0~30 3 * * * a", 2, "is not a valid schedule")]
+    [InlineData("0 3 * * * a\nwhatever", 2, "was skipped")]
     [InlineData("0 3 * * * backup a", 1, "if it is a user")]
     public void Somebody_who_must_decide_is_told(string text, int line, string said) =>
         Assert.Contains(Import("standard input", text).Notes, note => note.Line == line && note.Advice.Contains(said, StringComparison.Ordinal));
@@ -74,7 +74,10 @@ public sealed class CrontabTests
     [Fact]
     public void Two_lines_have_two_names() => Assert.Equal(["a", "a-2", "ana-crontab"], Names("x", "0 1 * * * a 1\n0 2 * * * /bin/a 2\n0 3 * * * sh -c 'exec'\n"));
 
-    /// <summary>Two packages may run the same program, and a package may have a service, too. The component of one must not take the place of the other.</summary>
+    /// <summary>
+    /// Two packages may run the same program, and a package may also have a service. Their components must not replace each
+    /// other.
+    /// </summary>
     [Fact]
     public void What_a_package_runs_is_named_after_its_file()
     {
@@ -83,7 +86,7 @@ public sealed class CrontabTests
         Assert.Equal(["a-save", "a-save-2"], Names("/etc/cron.d/a", "0 1 * * * root save 1\n0 2 * * * root save 2\n"));
     }
 
-    /// <summary>In the crontab of a person, a program may be called like a user.</summary>
+    /// <summary>In a user's crontab, a program may have the same name as a user.</summary>
     [Fact]
     public void Only_crontabs_of_the_machine_have_users()
     {

@@ -5,7 +5,7 @@ using Pryvd.Specs.Units;
 
 namespace Pryvd.Tests.Specs.Units;
 
-/// <summary>R11: a unit of systemd becomes a component that does the same, and what cannot be taken over is said.</summary>
+/// <summary>R11: a systemd unit becomes an equivalent component, and settings that cannot be imported get a note.</summary>
 public sealed class UnitFilesTests
 {
     private const string App = """
@@ -91,7 +91,7 @@ public sealed class UnitFilesTests
     [InlineData("ExecStart=/bin/app 100%% $$HOME %n %H %u %h", "command: [/bin/app, \"100%\", \"$HOME\", app.service, \"${PRYVD_NODE}\", root, /root]\n")]
     [InlineData("ExecStart=/bin/app \\; '$$a' \"\\x41\"", "command: [/bin/app, \";\", \"$a\", A]\n")]
     [InlineData("ExecStart=:/bin/app $$a ${B}", "command: [/bin/app, \"$$a\", \"$${B}\"]\n")]
-    [InlineData("ExecStart=/bin/app $OPTS\nEnvironment=\"OPTS=--name 'a b' -x\"", "command: [/bin/app, --name, \"a b\", -x]\nenvironment:\n  HOME: /root\n  OPTS: \"--name 'a b' -x\"  # its words stand in 'command', too\n")]
+    [InlineData("ExecStart=/bin/app $OPTS\nEnvironment=\"OPTS=--name 'a b' -x\"", "command: [/bin/app, --name, \"a b\", -x]\nenvironment:\n  HOME: /root\n  OPTS: \"--name 'a b' -x\"  # its value is also written out in 'command'\n")]
     [InlineData("ExecStart=/bin/app\nLimitNOFILE=65536\nUMask=0027", "command: [/bin/app]\nunit:\n  LimitNOFILE: 65536\n  UMask: \"0027\"\n")]
     [InlineData("ExecStart=/bin/app\nExecStartPost=+/bin/warm %%i %n", "command: [/bin/app]\nunit:\n  ExecStartPost: \"+/bin/warm %%i app.service\"\n")]
     [InlineData("Type=forking\nPIDFile=/run/app.pid\nExecStart=/bin/app\nKillMode=process", "command: [/bin/app]\nunit:\n  Type: forking\n  PIDFile: /run/app.pid\n  KillMode: process\n")]
@@ -115,7 +115,7 @@ public sealed class UnitFilesTests
         Assert.Equal($"component: app\ndriver: systemd\n{written}", Rest(imported));
     }
 
-    /// <summary>Its component without what all have.</summary>
+    /// <summary>Returns the component's YAML without the lines that every import has.</summary>
     private static string Rest(ImportedComponents imported)
     {
         var yaml = Assert.Single(imported.Components).Yaml.Split("constraints:")[0].Replace("  WorkingDirectory: \"/\"\n", "", StringComparison.Ordinal).Replace("  grace: 90s\n", "", StringComparison.Ordinal);
@@ -123,23 +123,23 @@ public sealed class UnitFilesTests
     }
 
     [Theory]
-    [InlineData("Restart=on-failure", "Restart", "leaves it ended after some ends")]
-    [InlineData("MemoryMax=50%", "MemoryMax", "'50%' has no counterpart")]
+    [InlineData("Restart=on-failure", "Restart", "does not restart it after some exits")]
+    [InlineData("MemoryMax=50%", "MemoryMax", "'50%' has no equivalent")]
     [InlineData("ExecReload=/bin/kill -HUP $MAINPID", "ExecReload", "on_change")]
     [InlineData("Type=oneshot\nExecStop=/bin/app stop", "ExecStop", "is not run")]
     [InlineData("EnvironmentFile=/gone", "EnvironmentFile", "/gone cannot be read")]
     [InlineData("Type=oneshot\nUser=ana\nExecStartPre=+/bin/mkdir /run/app", "ExecStartPre", "ran as root")]
     [InlineData("StateDirectory=app", "StateDirectory", "PRYVD_DATA")]
     [InlineData("AmbientCapabilities=~CAP_SYS_ADMIN", "AmbientCapabilities", "under 'capabilities'")]
-    [InlineData("Execstart=/bin/app", "Execstart", "misspelt")]
-    [InlineData("TimeoutStopSec=0", "TimeoutStopSec", "killed after 1h")]
-    [InlineData("Environment='A=b", "Environment", "quote that is not closed")]
+    [InlineData("Execstart=/bin/app", "Execstart", "check the spelling")]
+    [InlineData("TimeoutStopSec=0", "TimeoutStopSec", "kills it after 1h")]
+    [InlineData("Environment='A=b", "Environment", "unclosed quote")]
     [InlineData("LimitNOFILE=2000000", "LimitNOFILE", "lowers it to 1048576")]
-    [InlineData("StandardOutput=append:/var/log/app.log", "StandardOutput", "'pryvd logs' does not have it")]
+    [InlineData("StandardOutput=append:/var/log/app.log", "StandardOutput", "'pryvd logs' does not show it")]
     public void Somebody_who_must_decide_is_told(string settings, string key, string said) =>
         Assert.Contains(Import("app.service", $"[Service]\nExecStart=/bin/app\n{settings}").Notes, note => note.Key == key && note.Line >= 3 && note.Advice.Contains(said, StringComparison.Ordinal));
 
-    /// <summary>redis lost a key when no limit became no time.</summary>
+    /// <summary>Regression: redis lost a key when an unlimited stop timeout was imported as zero.</summary>
     [Theory]
     [InlineData("TimeoutStopSec=0", "1h")]
     [InlineData("TimeoutSec=0", "1h")]
@@ -157,7 +157,7 @@ public sealed class UnitFilesTests
     public void What_is_installed_runs_at_each_start_of_the_machine(string install, string run) =>
         Assert.Contains(run, Import("rules.service", $"[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/sbin/rules\n{install}").Components[0].Yaml, StringComparison.Ordinal);
 
-    /// <summary>Two of one program would write to the same files.</summary>
+    /// <summary>Otherwise two copies of the program would write to the same files.</summary>
     [Theory]
     [InlineData("/etc/systemd/system/save.service", null, "'systemctl disable --now save.service'")]
     [InlineData("/etc/systemd/system/save.service", "[Timer]\nOnCalendar=daily\n", "'systemctl disable --now save.timer'")]
@@ -254,7 +254,7 @@ public sealed class UnitFilesTests
         Assert.Contains(line, Crontab.Import("tab", "@daily a", Machine(null)).Components[0].Yaml, StringComparison.Ordinal);
 
         var unknown = Crontab.Import("tab", "@daily a", new ComposeSurroundings(_ => null, _ => null, _ => null));
-        Assert.Contains(unknown.Notes, note => note.Advice.Contains("may run on any node", StringComparison.Ordinal));
+        Assert.Contains(unknown.Notes, note => note.Advice.Contains("can be placed on any node", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -266,9 +266,8 @@ public sealed class UnitFilesTests
     [InlineData("", false)]
     public void The_text_tells_what_it_is(string text, bool isUnit) => Assert.Equal(isUnit, UnitFiles.IsOne(text));
 
-    /// <param name="file">Path of the unit.</param>
-    /// <param name="text">Its text.</param>
-    /// <param name="beside">Text of the service beside a timer, or of the timer beside a service.</param>
+    /// <param name="beside">The content of the matching service if the unit is a timer, or of the matching timer if it is a
+    /// service.</param>
     private static ImportedComponents Import(string file, string text, string? beside = null) => UnitFiles.Import(file, text, Machine(beside));
 
     private static ComposeSurroundings Machine(string? beside) => new(

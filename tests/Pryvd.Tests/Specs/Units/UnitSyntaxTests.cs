@@ -6,14 +6,14 @@ using Pryvd.Tests.Fuzz;
 namespace Pryvd.Tests.Specs.Units;
 
 /// <summary>
-/// R11: files of variables and command lines are read as systemd reads them. Each text is made of pieces whose meaning is known beforehand from systemd.exec(5),
-/// systemd.service(5) and systemd.syntax(7), so nothing here reads anything.
+/// R11: environment files and command lines are parsed as systemd parses them. Each input is built from fragments whose meaning
+/// is known from systemd.exec(5), systemd.service(5) and systemd.syntax(7), so the test needs no parser of its own.
 /// </summary>
 public sealed class UnitSyntaxTests
 {
     private const int Seeds = 400;
 
-    /// <summary>Texts that mean something somewhere.</summary>
+    /// <summary>Fragments that have a special meaning in some context.</summary>
     private static readonly string[] Odd = ["a", "b c", "  ", "'", "\"", "\\", "$", "$$", "${A}", "{\"a\": \"b\"}", "it's", "#", ";", "=", "%", "ü", "\t", "export X=1", "`", "~"];
 
     [Fact]
@@ -38,7 +38,7 @@ public sealed class UnitSyntaxTests
 
         if (random.Next(3) == 0)
         {
-            // A quote that stays open reaches to the end of the file.
+            // An unclosed quote extends to the end of the file.
             file.Append("OPEN='a\nB=\"b\" ");
             expected.Add(("OPEN", "a\nB=\"b\" "));
         }
@@ -72,7 +72,7 @@ public sealed class UnitSyntaxTests
         Assert.Equal(["/bin/app", .. words], CommandOf(unit));
     });
 
-    /// <summary>What a component file has for a text that is no variable there.</summary>
+    /// <summary>Escapes text so that a component file does not treat it as a variable.</summary>
     private static string Literal(string text) => Model.Components.Placeholders.Escape(text);
 
     private static IReadOnlyList<string> CommandOf(string unit)
@@ -81,7 +81,7 @@ public sealed class UnitSyntaxTests
         return Files.One(component.Yaml).Command;
     }
 
-    /// <summary>Quoted parts, then perhaps a plain rest, in which quotes are quotes.</summary>
+    /// <summary>Generates quoted parts, optionally followed by an unquoted rest in which quotes are literal.</summary>
     private static (string Text, string Value) Value(Random random)
     {
         var (text, value) = (new StringBuilder(Blank(random)), new StringBuilder());
@@ -103,7 +103,7 @@ public sealed class UnitSyntaxTests
 
         if (random.Next(3) > 0)
         {
-            // It begins with what is neither blank nor a quote, and ends with what is no blank.
+            // The rest starts with neither whitespace nor a quote, and does not end with whitespace.
             var rest = $"x{Some(random)}{Some(random)}y";
             text.Append(Escaped(rest, "\\")).Append(random.Next(4) == 0 ? "\\\nz" : "");
             value.Append(rest).Append(text[^1] == 'z' ? "z" : "");
@@ -112,10 +112,11 @@ public sealed class UnitSyntaxTests
         return (text.Append(Blank(random)).ToString(), value.ToString());
     }
 
-    /// <param name="isValue">Whether it stands in a variable, where a backslash only keeps the next character.</param>
+    /// <param name="isValue">Whether the argument is inside a variable's value, where a backslash only escapes the next
+    /// character.</param>
     private static (string Text, string Meant) Word(Random random, bool isValue)
     {
-        // Its beginning keeps it from being a variable, a separator or a comment.
+        // The leading letter keeps the argument from being read as a variable, a separator or a comment.
         var (text, meant) = (new StringBuilder("w"), new StringBuilder("w"));
         for (var part = random.Next(1, 4); part > 0; part--)
         {
@@ -125,7 +126,7 @@ public sealed class UnitSyntaxTests
             meant.Append(odd).Append(isValue ? " " : " s");
         }
 
-        // In a command, systemd reads a dollar and a percent sign once more.
+        // In a command, systemd also expands dollar and percent signs, so they must be doubled.
         return (isValue ? text.ToString() : text.Replace("$", "$$").Replace("%", "%%").ToString(), meant.ToString());
     }
 

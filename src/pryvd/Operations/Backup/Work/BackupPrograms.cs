@@ -7,36 +7,40 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Runs orders for backups, in processes that reach the cluster's place, with its key in their environment.</summary>
-/// <param name="parts">Of the node's agent.</param>
-/// <param name="processes">Those that outlive the daemon.</param>
+/// <summary>Runs backup requests in separate processes, which get the repository's credentials in their environment.</summary>
+/// <param name="parts">The context of the node's agent.</param>
+/// <param name="processes">Starts processes that outlive the daemon.</param>
 internal sealed class BackupPrograms(AgentParts parts, JobProcess processes)
 {
     private ClusterState State => parts.Session.Store.Read().State;
 
-    /// <summary>What an instance is saved from, or gets back, where that is on this node.</summary>
+    /// <summary>
+    /// Returns the assignment from which an instance is backed up or to which it is restored, or null if that is not on this
+    /// node.
+    /// </summary>
     public Assignment? FindHeld(string name) =>
         InstanceId.TryParse(name, out var instance) && BackupJob.HeldBy(State, instance) is { } held && held.Node == parts.Self.Node ? held : null;
 
-    /// <inheritdoc cref="FindHeld"/>
-    /// <exception cref="WorkException">It is not here.</exception>
-    public Assignment Held(string name) => FindHeld(name) ?? throw new WorkException($"{name} is not on {parts.Self.Name} any more");
+    /// <summary>Like <see cref="FindHeld"/>, but throws instead of returning null.</summary>
+    /// <exception cref="WorkException">The instance is not on this node.</exception>
+    public Assignment Held(string name) => FindHeld(name) ?? throw new WorkException($"{name} is no longer on {parts.Self.Name}");
 
-    /// <param name="subject">As <c>backup list</c> shows it.</param>
-    /// <param name="generation">Of the instance.</param>
-    /// <param name="paths">Relative to the folder in which the process runs.</param>
+    /// <summary>Creates a request to back up paths.</summary>
+    /// <param name="subject">The subject, as shown by <c>backup list</c>.</param>
+    /// <param name="generation">The instance's generation.</param>
+    /// <param name="paths">Paths relative to the working directory of the process.</param>
     public BackupOrder Saving(string subject, long generation, params string[] paths) => new()
     {
         Action = BackupOrder.Save, Subject = subject, Paths = paths, Tags = SavedCopy.TagsOf(Places.NameOf(State.Cluster!), parts.Self.Name, generation),
     };
 
-    /// <summary>Work that runs such a process.</summary>
+    /// <summary>Defines a kind of work that runs a backup process.</summary>
     public WorkKind KindOf(string action, Func<WorkAsk, CancellationToken, Task<string>> work) => new(action, work) { After = processes.ForgetAsync };
 
-    /// <summary>Carries out an order for a job, in a process that outlives this daemon.</summary>
-    /// <param name="prepare">Makes all ready.</param>
-    /// <param name="cancel">Stops it.</param>
-    /// <returns>What came of it, for people.</returns>
+    /// <summary>Runs a backup request for a job, in a process that outlives this daemon.</summary>
+    /// <param name="prepare">Prepares the data and returns the request.</param>
+    /// <param name="cancel">Stops the process.</param>
+    /// <returns>A description of the result for operators.</returns>
     public async Task<string> RunAsync(WorkAsk ask, Func<CancellationToken, Task<SaveOrder>> prepare, CancellationToken cancel)
     {
         var end = await processes.RunAsync(ask, async plain =>
@@ -51,10 +55,16 @@ internal sealed class BackupPrograms(AgentParts parts, JobProcess processes)
             };
         }, cancel).ConfigureAwait(false);
         var said = end.ExitCode is null ? "" : await LastLine.OfAsync(parts.Self.Paths.LogsOf(JobWork.RunOf(ask.Job.Id)), ask.Over).ConfigureAwait(false);
-        return said.Length == 0 ? JobProcess.Told(end) : end.ExitCode == 0 ? said : throw new WorkException(said);
+        if (said.Length == 0)
+        {
+            return JobProcess.Told(end);
+        }
+
+        return end.ExitCode == 0 ? said : throw new WorkException(said);
     }
 
-    /// <exception cref="WorkException">There is no place.</exception>
+    /// <summary>Returns the command and environment that run a backup request.</summary>
+    /// <exception cref="WorkException">No backup repository is set.</exception>
     public async Task<(IReadOnlyList<string> Command, IReadOnlyDictionary<string, string> Environment)> OfAsync(BackupOrder order, CancellationToken cancel)
     {
         var repository = await OpenAsync(cancel).ConfigureAwait(false);
@@ -62,15 +72,15 @@ internal sealed class BackupPrograms(AgentParts parts, JobProcess processes)
         return ([.. GuardLauncher.OwnProgram, BackupOrder.Verb], environment);
     }
 
-    /// <summary>The place with its key.</summary>
-    /// <exception cref="WorkException">There is none.</exception>
+    /// <summary>Returns the backup repository with its decrypted credentials.</summary>
+    /// <exception cref="WorkException">No backup repository is set.</exception>
     public async Task<Repository> OpenAsync(CancellationToken cancel)
     {
         var vars = State.Vars;
         var settings = BackupSettings.Of(vars);
         if (settings.To.Length == 0)
         {
-            throw new WorkException("there is no place for backups; 'pryvd backup setup' names one");
+            throw new WorkException("no backup repository is configured; set one with 'pryvd backup setup'");
         }
 
         var environment = new Dictionary<string, string>(GuardLauncher.OwnEnvironment, StringComparer.Ordinal);
@@ -83,10 +93,10 @@ internal sealed class BackupPrograms(AgentParts parts, JobProcess processes)
     }
 }
 
-/// <summary>What restic shall do for a job.</summary>
-/// <param name="Folder">Where its process runs.</param>
+/// <summary>A restic operation that is ready to run for a job.</summary>
+/// <param name="Folder">The working directory of the process.</param>
 internal sealed record SaveOrder(string Folder, BackupOrder Order)
 {
-    /// <summary>What runs before and after it; null for nothing.</summary>
+    /// <summary>The hooks that run before and after the operation, or null.</summary>
     public SaveHooks? Around { get; init; }
 }

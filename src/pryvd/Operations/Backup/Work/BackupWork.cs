@@ -9,14 +9,14 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// What this node does for backups (S5). Restic runs in a process of the guard's, so a backup goes on when the daemon restarts. That process also holds the
-/// writes of the component meanwhile; where it was killed, they are let go from here.
+/// This node's tasks for backups (S5). Restic runs in a child process of the guard, so a backup continues when the daemon
+/// restarts. That process also freezes the component's writes during the backup. If it is killed, this class thaws them.
 /// </summary>
-/// <param name="parts">Of the node's agent.</param>
-/// <param name="programs">Reach the place.</param>
+/// <param name="parts">The context of the node's agent.</param>
+/// <param name="programs">Runs the processes that access the repository.</param>
 internal sealed class BackupWork(AgentParts parts, BackupPrograms programs)
 {
-    /// <summary>Left to the log and the state of this node.</summary>
+    /// <summary>Disk space that must remain free for this node's log and state.</summary>
     private const long SpareBytes = 64L << 20;
 
     private readonly HeldWrites _writes = new(parts.Self.Paths, parts.Hooks, parts.Driver);
@@ -38,10 +38,10 @@ internal sealed class BackupWork(AgentParts parts, BackupPrograms programs)
 
     private string StateFolder => $"{parts.Self.Paths.Data}/backup";
 
-    /// <summary>Lets writes go that are held for a job which ended while this node was away.</summary>
-    /// <param name="wanted">What jobs want of this node now.</param>
-    /// <param name="cancel">Gives up.</param>
-    /// <returns>What people have to do.</returns>
+    /// <summary>Thaws writes that were frozen for a job that ended while this node was down.</summary>
+    /// <param name="wanted">This node's current tasks.</param>
+    /// <param name="cancel">Cancels the operation.</param>
+    /// <returns>Messages about problems that an operator must fix.</returns>
     public Task<IReadOnlyList<string>> LetWritesGoAsync(IEnumerable<JobWork> wanted, CancellationToken cancel)
     {
         var state = parts.Session.Store.Read().State;
@@ -53,13 +53,13 @@ internal sealed class BackupWork(AgentParts parts, BackupPrograms programs)
     {
         var saving = programs.RunAsync(ask, stop => ask.Work.Command == SavedCopy.ClusterSubject ? SaveStateAsync(stop) : SaveInstanceAsync(ask.Job.Id, programs.Held(ask.Work.Command), stop), cancel);
 
-        // Whatever became of it, writes go on.
+        // Writes must be thawed whatever the outcome.
         await ((Task)saving).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var problem = await EndAsync(ask).ConfigureAwait(false);
         return problem is null ? await saving.ConfigureAwait(false) : throw new WorkException($"{(saving.IsCompletedSuccessfully ? await saving.ConfigureAwait(false) : saving.Exception?.InnerException?.Message ?? "it was cancelled")}; {problem}");
     }
 
-    /// <returns>What went wrong now, or null.</returns>
+    /// <summary>Deletes temporary files and thaws writes. Returns an error message, or null.</summary>
     private async Task<string?> EndAsync(WorkAsk ask)
     {
         ask.Over.ThrowIfCancellationRequested();
@@ -110,14 +110,14 @@ internal sealed class BackupWork(AgentParts parts, BackupPrograms programs)
         return new SaveOrder(parts.Self.Paths.Data, programs.Saving(SavedCopy.ClusterSubject, 0, Path.GetRelativePath(parts.Self.Paths.Data, file), Path.GetFileName(parts.Self.Paths.Artifacts)));
     }
 
-    /// <summary>What others on the disk need is not taken for a copy.</summary>
+    /// <summary>Ensures that the copy of the state does not take disk space that the node needs.</summary>
     private void RequireRoom()
     {
         var needed = new DirectoryInfo(parts.Self.Paths.Data).EnumerateFiles("state-*").Sum(file => file.Length);
         var free = new DriveInfo(StateFolder).AvailableFreeSpace - SpareBytes;
         if (needed > free)
         {
-            throw new WorkException($"there is no room for a copy of the state on {parts.Self.Name}: it takes {Quantities.Show(needed)}, and {Quantities.Show(Math.Max(0, free))} of the disk can be used; free some space there");
+            throw new WorkException($"not enough free space for a copy of the state on {parts.Self.Name}: it needs {Quantities.Show(needed)}, and only {Quantities.Show(Math.Max(0, free))} is usable; free some space there");
         }
     }
 }

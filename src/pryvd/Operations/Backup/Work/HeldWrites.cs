@@ -10,8 +10,8 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Lets components hold their writes while they are saved (<see cref="SaveHooks"/>), and go on whatever becomes of that. What is held is noted on the disk
-/// first, so that it is found when the process that held it was killed.
+/// Freezes the writes of components during a backup (<see cref="SaveHooks"/>) and thaws them whether or not the backup succeeds.
+/// Each freeze is first recorded on disk, so it is found even if the process that froze the writes was killed.
 /// </summary>
 internal sealed class HeldWrites(AgentPaths paths, HookRunner hooks, IDriver driver)
 {
@@ -19,18 +19,16 @@ internal sealed class HeldWrites(AgentPaths paths, HookRunner hooks, IDriver dri
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Longest = TimeSpan.FromHours(1);
 
-    /// <summary>After a hook that failed several times.</summary>
+    /// <summary>Delay before the thaw hook is retried after it has failed several times in a row.</summary>
     private static readonly TimeSpan LongPause = TimeSpan.FromMinutes(1);
 
     private readonly HeldNotes _notes = new(paths);
     private readonly ConcurrentDictionary<InstanceId, long> _failedAt = new();
 
-    /// <summary>For the process that saves an instance.</summary>
-    /// <param name="order">The instance.</param>
-    /// <param name="moment">How long nothing may write while a copy is finished.</param>
-    /// <param name="cancel">Gives up.</param>
-    /// <returns>Null where nobody writes.</returns>
-    /// <exception cref="WorkException">A hook is not ready to run.</exception>
+    /// <summary>Prepares the hooks for the process that backs up an instance.</summary>
+    /// <param name="moment">Maximum time for which writes may be paused while a copy is finished.</param>
+    /// <returns>Null if the instance is not running, so nothing writes.</returns>
+    /// <exception cref="WorkException">A hook could not be prepared.</exception>
     public async Task<SaveHooks?> PrepareAsync(Assignment order, TimeSpan moment, CancellationToken cancel)
     {
         if (!await RunsAsync(order, HookNames.Freeze, cancel).ConfigureAwait(false))
@@ -48,12 +46,15 @@ internal sealed class HeldWrites(AgentPaths paths, HookRunner hooks, IDriver dri
         }
         catch (IOException failure)
         {
-            throw new WorkException($"the writes of {order.Instance} cannot be held: {failure.Message}");
+            throw new WorkException($"cannot freeze the writes of {order.Instance}: {failure.Message}");
         }
     }
 
-    /// <summary>Where the process that held them did not come to that, and after a restore. What does not run is thawed when it does.</summary>
-    /// <returns>What people have to know, or null.</returns>
+    /// <summary>
+    /// Thaws an instance after a restore, or if the process that froze it did not. A stopped instance is thawed once it runs
+    /// again.
+    /// </summary>
+    /// <returns>A warning for the operator, or null.</returns>
     public async Task<string?> LetGoAsync(Assignment order, CancellationToken cancel)
     {
         var hasHook = order.Spec.Hooks.ContainsKey(HookNames.Thaw);
@@ -65,19 +66,16 @@ internal sealed class HeldWrites(AgentPaths paths, HookRunner hooks, IDriver dri
         if (hasHook && await ThawAsync(order, cancel).ConfigureAwait(false) is { } problem)
         {
             _failedAt[order.Instance] = Stopwatch.GetTimestamp();
-            return $"{order.Instance} may still refuse writes: {problem}. The hook is tried again every minute";
+            return $"{order.Instance} may still refuse writes: {problem}. The hook is retried every minute";
         }
 
         _notes.Delete(order.Instance);
         return null;
     }
 
-    /// <summary>Lets all go that are held for nothing any more.</summary>
-    /// <param name="state">As this node knows it.</param>
-    /// <param name="self">This node.</param>
-    /// <param name="busy">Instances that a job works on, which lets them go itself.</param>
-    /// <param name="cancel">Gives up.</param>
-    /// <returns>What people have to know.</returns>
+    /// <summary>Thaws all frozen instances that no job is working on.</summary>
+    /// <param name="busy">Instances that a job is working on. The job thaws them itself.</param>
+    /// <returns>Warnings for the operator.</returns>
     public async Task<IReadOnlyList<string>> LetOthersGoAsync(ClusterState state, NodeId self, IReadOnlySet<InstanceId> busy, CancellationToken cancel)
     {
         var problems = new List<string>();
@@ -125,7 +123,7 @@ internal sealed class HeldWrites(AgentPaths paths, HookRunner hooks, IDriver dri
 
     private bool IsDue(InstanceId instance) => !_failedAt.TryGetValue(instance, out var failed) || Stopwatch.GetElapsedTime(failed) > LongPause;
 
-    /// <summary>Nobody writes where nothing runs.</summary>
+    /// <summary>Whether the instance has the hook and the process that the hook belongs to is running.</summary>
     private async Task<bool> RunsAsync(Assignment order, string hook, CancellationToken cancel) =>
         order.Spec.Hooks.ContainsKey(hook) && (await driver.ListAsync(cancel).ConfigureAwait(false)).Any(run => run.Instance == PartOrders.OfHook(order, hook).Instance && run.End is null);
 }

@@ -9,20 +9,19 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Copies that components write of their own data for a backup (hook <c>backup</c>), because files that a database writes to cannot simply be copied.
-/// Each lies beside the home and is what the home is after a restore.
+/// Copies of their data that components write for a backup (hook <c>backup</c>), because the files of a running database cannot
+/// simply be copied. A copy is written next to the home, and a restore turns it into the home.
 /// </summary>
 internal sealed class OwnCopies(AgentPaths paths, HookRunner hooks, IDriver driver)
 {
-    /// <summary>Left to the log and the state of this node.</summary>
+    /// <summary>Disk space reserved for the log and the state of this node.</summary>
     private const long SpareBytes = 256L << 20;
 
     private static readonly TimeSpan Longest = TimeSpan.FromHours(1);
 
-    /// <param name="job">The job that saves the instance. What it leaves is deleted when it is over.</param>
-    /// <param name="held">An instance that has data here.</param>
-    /// <param name="cancel">Gives up.</param>
-    /// <returns>The hook that fills the folder; null where the home itself can be saved.</returns>
+    /// <param name="job">The backup job. Its leftover files are deleted when it finishes.</param>
+    /// <param name="held">An instance that has data on this node.</param>
+    /// <returns>The folder and the hook that fills it, or null if the home itself can be backed up.</returns>
     /// <exception cref="WorkException">The component cannot write a copy now.</exception>
     public async Task<(string Folder, SaveHooks? Hooks)?> PrepareAsync(long job, Assignment held, CancellationToken cancel)
     {
@@ -34,7 +33,7 @@ internal sealed class OwnCopies(AgentPaths paths, HookRunner hooks, IDriver driv
         if (!(await driver.ListAsync(cancel).ConfigureAwait(false)).Any(run => run.Instance == PartOrders.OfHook(held, HookNames.Backup).Instance && run.End is null))
         {
             return !held.Wanted ? null
-                : throw new WorkException($"{held.Instance} does not run just now, and only then its hook {HookNames.Backup} can copy the data; to save the files as they are, stop it first with 'pryvd component stop {held.Instance.Component}'");
+                : throw new WorkException($"{held.Instance} is not running, so its hook {HookNames.Backup} cannot copy the data; to back up the files as they are, stop it first with 'pryvd component stop {held.Instance.Component}'");
         }
 
         try
@@ -43,7 +42,7 @@ internal sealed class OwnCopies(AgentPaths paths, HookRunner hooks, IDriver driv
             var there = new Dictionary<string, string> { [InstanceVariables.Backup] = folder };
             var hook = ReadyHook.Of(HookNames.Backup, await hooks.PrepareAsync(held, HookNames.Backup, there, cancel).ConfigureAwait(false));
 
-            // By the process that saves it, because nothing else shall wait here while much is deleted.
+            // The backup process deletes the copy, so that a large deletion does not block other work here.
             var deletion = new ReadyHook(HookNames.Backup, ["/bin/rm", "-rf", "--one-file-system", "--", folder], new Dictionary<string, string>(), "/", null, Longest, "", null);
             return (folder, new SaveHooks($"{held.Instance}", paths.Data, hook) { After = deletion });
         }
@@ -60,7 +59,7 @@ internal sealed class OwnCopies(AgentPaths paths, HookRunner hooks, IDriver driv
         var (needed, free) = (WholeFolder.Size(home), new DriveInfo(paths.Homes).AvailableFreeSpace - SpareBytes);
         if (needed > free)
         {
-            throw new IOException($"the data takes {Quantities.Show(needed)}, and {Quantities.Show(Math.Max(0, free))} of the disk can be used");
+            throw new IOException($"the data needs {Quantities.Show(needed)}, but only {Quantities.Show(Math.Max(0, free))} of disk space is available");
         }
 
         DurableFile.CreateFolder(folder);

@@ -4,24 +4,23 @@ using Pryvd.Backup;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Whether this node can open the place of the cluster's backups, in the way in which it would save something there.</summary>
+/// <summary>Checks that this node can open the cluster's backup repository, in the same way as a backup would.</summary>
 internal static class PlaceTrial
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    /// <param name="parts">Of the node's agent; null between two sessions.</param>
-    /// <param name="cancel">Gives up.</param>
-    /// <returns>What is wrong; empty for nothing.</returns>
+    /// <param name="parts">The agent's context, or null between two sessions.</param>
+    /// <returns>The error, or an empty string on success.</returns>
     public static async Task<string> RunAsync(AgentParts? parts, CancellationToken cancel)
     {
         if (parts is null)
         {
-            return "The node is between two steps of its membership.";
+            return "The node's membership is changing. Try again shortly.";
         }
 
         try
         {
-            // The settings may have been made a moment ago.
+            // Catch up first, because the settings may have just been changed.
             _ = await parts.Session.ReadIndexAsync().WaitAsync(cancel).ConfigureAwait(false);
             var place = await new BackupPrograms(parts, new JobProcess(parts.Driver, parts.Work, parts.Self.Paths, parts.Self.Name)).OpenAsync(cancel).ConfigureAwait(false);
             return await new Copies(place) { Patience = Patience }.IsThereAsync(cancel).ConfigureAwait(false) ? "" : $"There are no backups at {place.Place}.";

@@ -10,39 +10,46 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Hooks that a process runs around the saving of an instance: they hold its writes, or write the copy that is saved. The process needs no daemon for
-/// them, so writes go on also when that is down. It gets this in its environment, because hooks may name secrets.
+/// Hooks that the backup process runs before and after it saves an instance. They freeze the instance's writes, or write the copy
+/// to back up. The process runs them without the daemon, so writes resume even if the daemon is down. The record is passed in the
+/// environment because hooks may contain secrets.
 /// </summary>
-/// <param name="Data">The daemon's data folder, whose guard runs the hooks.</param>
-/// <param name="Before">Has to succeed before anything is saved; null for nothing.</param>
+/// <param name="Data">The daemon's data folder. It identifies the guard that runs the hooks.</param>
+/// <param name="Before">The hook that must succeed before anything is saved, or null.</param>
 internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook? Before)
 {
     private const string Variable = "PRYVD_SAVE_HOOKS";
 
-    /// <summary>Linux takes no longer variable.</summary>
+    /// <summary>Linux limits the length of an environment variable.</summary>
     private const int MostCharacters = 120_000;
 
-    /// <summary>Runs whatever became of the rest; null for nothing.</summary>
+    /// <summary>The hook that always runs at the end, even after a failure, or null.</summary>
     public ReadyHook? After { get; init; }
 
-    /// <summary>The file that says that writes are held; null where they are not. It is left where they could not be let go, and the daemon tries again.</summary>
+    /// <summary>
+    /// Path of the marker file that records that writes are frozen, or null if they are not. If thawing fails, the file remains
+    /// and the daemon retries.
+    /// </summary>
     public string? Note { get; init; }
 
-    /// <summary>How long nothing may write to the files while a copy of them is finished.</summary>
+    /// <summary>Maximum time for which writes may be paused while a copy of the files is finished.</summary>
     public TimeSpan Moment { get; init; } = TimeSpan.FromMilliseconds(SettingRule.HoldMs.Default);
 
-    /// <summary>Writes go on after this time, whatever the place of the backups does; null where they are not held.</summary>
+    /// <summary>Writes resume after this time, even if the backup repository hangs. Null if writes are not frozen.</summary>
     public TimeSpan? Longest { get; init; }
 
-    /// <exception cref="WorkException">It is too long.</exception>
+    /// <exception cref="WorkException">The value is too long for an environment variable.</exception>
     public KeyValuePair<string, string> ToVariable()
     {
         var json = JsonSerializer.Serialize(this, HookFormat.Default.SaveHooks);
         return json.Length <= MostCharacters ? KeyValuePair.Create(Variable, json)
-            : throw new WorkException($"the hooks of {Instance} have an environment of {json.Length} characters, and {MostCharacters} are possible");
+            : throw new WorkException($"the environment of the hooks of {Instance} has {json.Length} characters, but the limit is {MostCharacters}");
     }
 
-    /// <summary>What this process was given, which no process of its own sees; null for nothing.</summary>
+    /// <summary>
+    /// Reads the hooks from the environment and removes the variable, so that child processes do not see it. Returns null if it
+    /// is not set.
+    /// </summary>
     public static SaveHooks? Take()
     {
         var json = Environment.GetEnvironmentVariable(Variable);
@@ -50,10 +57,9 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         return string.IsNullOrEmpty(json) ? null : JsonSerializer.Deserialize(json, HookFormat.Default.SaveHooks);
     }
 
-    /// <param name="driver">Runs the hooks; null when this process runs them itself.</param>
-    /// <param name="save">What is done between them.</param>
-    /// <param name="cancel">Ends it; writes go on all the same.</param>
-    /// <exception cref="ResticException">The first hook failed, or writes could not be held for so long.</exception>
+    /// <summary>Runs <paramref name="save"/> between the two hooks. Writes resume even after cancellation.</summary>
+    /// <param name="driver">Runs the hooks. If null, this process runs them itself.</param>
+    /// <exception cref="ResticException">The first hook failed, or writes were frozen for too long.</exception>
     public async Task<string> DuringAsync(IDriver? driver, Func<CancellationToken, Task<string>> save, CancellationToken cancel)
     {
         using var life = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -64,7 +70,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            throw new ResticException($"{Instance} could not write for {JobText.Time(Longest!.Value)}, which is the longest, so its backup was ended; the next one goes on with what is saved already");
+            throw new ResticException($"the backup of {Instance} was stopped because its writes were frozen for the maximum of {JobText.Time(Longest!.Value)}; the next backup reuses the data that is already saved");
         }
         finally
         {
@@ -72,11 +78,12 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         }
     }
 
-    /// <summary>Lets nothing write to the files for a moment. A component with the hook does that itself; all programs of any other one stand still.</summary>
-    /// <param name="driver">Of this node.</param>
-    /// <param name="work">Finishes a copy, until it is cancelled.</param>
-    /// <param name="cancel">Ends it; writes go on all the same.</param>
-    /// <returns>Why the copy is not of one moment, for people; null when it is.</returns>
+    /// <summary>
+    /// Briefly pauses writes to the files, using the freeze hook if the component has one, and otherwise by pausing all its
+    /// processes. Writes resume even after cancellation.
+    /// </summary>
+    /// <param name="work">Finishes the copy, and is cancelled at the pause limit.</param>
+    /// <returns>A message that says why the copy is not a consistent snapshot, or null if it is one.</returns>
     public async Task<string?> HoldAsync(IDriver driver, Func<CancellationToken, Task> work, CancellationToken cancel)
     {
         try
@@ -106,7 +113,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         _ = InstanceId.TryParse(Instance, out var instance);
         if (await driver.HoldAsync(instance, Moment, cancel).ConfigureAwait(false) is not { } held)
         {
-            return "the guard of this node is older than its daemon and lets nothing stand still. Restart pryvd-guard when its leased instances may stop";
+            return "the guard on this node is older than the daemon and cannot pause processes. Restart pryvd-guard at a time when its leased instances may be stopped";
         }
 
         string? late;
@@ -123,7 +130,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         return late ?? time.Broken;
     }
 
-    /// <returns>That the time was too short, or null.</returns>
+    /// <returns>An error message if the pause limit was exceeded, otherwise null.</returns>
     private async Task<string?> WithinAsync(Func<CancellationToken, Task> work, CancellationToken cancel)
     {
         using var life = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -135,7 +142,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            return $"what {Instance} had written last could not be copied within {JobText.Time(Moment)} ({SettingRule.HoldMs.Key})";
+            return $"the latest writes of {Instance} could not be copied within the pause limit of {JobText.Time(Moment)} ({SettingRule.HoldMs.Key})";
         }
     }
 
@@ -164,7 +171,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     private sealed partial class HookFormat : JsonSerializerContext;
 }
 
-/// <summary>The same with a driver.</summary>
+/// <summary>Binds <see cref="SaveHooks"/> to a driver.</summary>
 internal sealed class SaveSurroundings(SaveHooks hooks, IDriver driver) : ISurroundings
 {
     public Task<string> DuringAsync(Func<CancellationToken, Task<string>> save, CancellationToken cancel) => hooks.DuringAsync(driver, save, cancel);
@@ -172,8 +179,8 @@ internal sealed class SaveSurroundings(SaveHooks hooks, IDriver driver) : ISurro
     public Task<string?> HoldAsync(Func<CancellationToken, Task> work, CancellationToken cancel) => hooks.HoldAsync(driver, work, cancel);
 }
 
-/// <summary>A hook that is ready to run, as text.</summary>
-/// <param name="Run">Of the container in which it runs; null for the machine itself.</param>
+/// <summary>A prepared hook in serializable form.</summary>
+/// <param name="Run">Run number of the container in which the hook runs, or null if it runs on the host.</param>
 internal sealed record ReadyHook(string Name, IReadOnlyList<string> Words, IReadOnlyDictionary<string, string> Environment, string Folder, string? User, TimeSpan Timeout, string Instance, long? Run)
 {
     public static ReadyHook Of(string name, BoundedCommand hook) => new(name, hook.Command, hook.Environment, hook.Folder, hook.User, hook.Timeout, $"{hook.Inside?.Instance}", hook.Inside?.Run);

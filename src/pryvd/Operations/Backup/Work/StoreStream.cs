@@ -6,12 +6,13 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The folder of this node in which the cluster keeps its backups, for all nodes: an sftp server that sees that folder and nothing else of the machine
-/// but its programs, which it cannot change. What is in the folder is encrypted, and all nodes have the key.
+/// Serves the folder that holds the cluster's backups to all other nodes. The sftp server sees only that folder and, read-only,
+/// the machine's executables. The folder's content is encrypted, and all nodes have the key.
 /// </summary>
 internal static class StoreStream
 {
-    // In a name space of its own, so that nothing is left mounted. The folder is taken hold of first, because it may be below /mnt itself.
+    // Runs in its own mount namespace, so that nothing stays mounted. The script enters the folder first, because the folder may
+    // be below /mnt.
     private const string Jail = $"""
         cd "$1"
         mount -t tmpfs -o mode=755,size=1m pryvd /mnt
@@ -29,13 +30,13 @@ internal static class StoreStream
     private static readonly string[] Servers = ["/usr/lib/openssh/sftp-server", "/usr/libexec/openssh/sftp-server", "/usr/lib/ssh/sftp-server"];
     private static readonly TimeSpan Longest = TimeSpan.FromDays(20);
 
-    /// <summary>The program that gives the folder to other nodes; null where it is not installed.</summary>
+    /// <summary>Path of sftp-server, or null if it is not installed.</summary>
     public static string? Server => Array.Find(Servers, File.Exists);
 
     public static readonly StreamKind Kind = new(Places.StoreStream, (ask, _) => Task.FromResult(Compose(ask))) { IsForJobs = false };
 
     public static string Missing(string node) =>
-        $"sftp-server, which gives the backups to other nodes, is missing on node {node}; install its package there (apt install openssh-sftp-server).";
+        $"sftp-server, which serves the backups to other nodes, is missing on node {node}; install its package there (apt install openssh-sftp-server).";
 
     private static BoundedCommand Compose(StreamAsk ask)
     {

@@ -13,7 +13,7 @@ internal sealed class InstanceHook(AgentParts parts)
     private async Task<string> RunAsync(WorkAsk ask, CancellationToken cancel)
     {
         var instance = MoveJob.InstanceOf(ask.Job);
-        var held = parts.Session.Store.Read().State.Running.Assignments.Find(instance) ?? throw new WorkException($"{instance} is not here any more");
+        var held = parts.Session.Store.Read().State.Running.Assignments.Find(instance) ?? throw new WorkException($"{instance} is no longer on this node");
         if (ask.Work.Command == HookNames.Freeze)
         {
             // The job may be ended while this node is down. The node then thaws the instance by itself.

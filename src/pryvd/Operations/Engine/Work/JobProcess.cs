@@ -9,7 +9,9 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Processes that work for jobs. The driver runs them, so each outlives the daemon that began it: an upgrade may replace that.</summary>
+/// <summary>
+/// Runs processes for jobs. The driver runs them, so they outlive the daemon that started them, which an upgrade may replace.
+/// </summary>
 /// <param name="node">The name of this node.</param>
 internal sealed class JobProcess(IDriver driver, WorkMemory memory, AgentPaths paths, string node)
 {
@@ -17,14 +19,13 @@ internal sealed class JobProcess(IDriver driver, WorkMemory memory, AgentPaths p
     private static readonly LogPolicy Logs = new(8 << 20, 2);
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>For how long a guard is asked again that does not answer, or cannot start the process.</summary>
+    /// <summary>How long to keep retrying when the guard does not respond or cannot start the process.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
-    /// <summary>Starts the process of this work, if no daemon has yet, and waits until it ends.</summary>
-    /// <param name="prepare">Makes the order from a plain one.</param>
+    /// <summary>Starts the process for this work, unless a daemon has already started it, and waits for it to exit.</summary>
+    /// <param name="prepare">Builds the final start request from a default one.</param>
     /// <param name="cancel">Stops the process.</param>
-    /// <returns>How it ended.</returns>
-    /// <exception cref="WorkException">Nobody can know that, or it could not be started.</exception>
+    /// <exception cref="WorkException">The outcome is unknown, or the process could not be started.</exception>
     public async Task<RunEnd> RunAsync(WorkAsk ask, Func<StartOrder, Task<StartOrder>> prepare, CancellationToken cancel)
     {
         var (instance, number) = (JobWork.RunOf(ask.Job.Id), ask.Work.Given);
@@ -41,7 +42,7 @@ internal sealed class JobProcess(IDriver driver, WorkMemory memory, AgentPaths p
 
                 if (run is null && ask.IsAfterBoot)
                 {
-                    throw new WorkException("the machine was restarted while the command ran, so nobody knows whether it came to its end") { IsLost = true };
+                    throw new WorkException("the machine was restarted while the command was running, so it is unknown whether the command finished") { IsLost = true };
                 }
 
                 if (run is null)
@@ -59,7 +60,7 @@ internal sealed class JobProcess(IDriver driver, WorkMemory memory, AgentPaths p
             }
             catch (Exception failure) when (failure is DriverException or RpcException)
             {
-                // It may have begun all the same, so it is looked at again.
+                // The process may have started despite the error, so check again.
                 failedAt = failedAt == 0 ? Stopwatch.GetTimestamp() : failedAt;
                 if (Stopwatch.GetElapsedTime(failedAt) > Patience)
                 {
@@ -69,18 +70,24 @@ internal sealed class JobProcess(IDriver driver, WorkMemory memory, AgentPaths p
         }
     }
 
-    /// <summary>Forgets processes that have ended, and whose end is noted.</summary>
+    /// <summary>Removes exited processes whose result has been recorded from the driver.</summary>
     public async Task ForgetAsync(CancellationToken cancel) => await ForgetAsync(await driver.ListAsync(cancel).ConfigureAwait(false), cancel).ConfigureAwait(false);
 
-    /// <summary>How it ended, for people.</summary>
-    /// <exception cref="WorkException">It failed.</exception>
-    public static string Told(RunEnd end) => end.Cause == RunEndCause.Lost ? throw new WorkException("the command was lost with the process that watched it, so nobody knows how it ended") { IsLost = true }
-        : end.ExitCode == 0 ? TextOf(end)
-        : throw new WorkException(TextOf(end));
+    /// <summary>Describes the exit of a successful process.</summary>
+    /// <exception cref="WorkException">The process failed or was lost.</exception>
+    public static string Told(RunEnd end)
+    {
+        if (end.Cause == RunEndCause.Lost)
+        {
+            throw new WorkException("the command was lost together with the process that supervised it, so its result is unknown") { IsLost = true };
+        }
+
+        return end.ExitCode == 0 ? TextOf(end) : throw new WorkException(TextOf(end));
+    }
 
     private static string TextOf(RunEnd end) => end.ExitCode is { } code
         ? string.Create(CultureInfo.InvariantCulture, $"exit code {code}")
-        : string.Create(CultureInfo.InvariantCulture, $"it was ended by signal {end.Signal}");
+        : string.Create(CultureInfo.InvariantCulture, $"killed by signal {end.Signal}");
 
     private async Task ForgetAsync(IEnumerable<DriverInstance> runs, CancellationToken cancel)
     {
@@ -105,7 +112,7 @@ internal sealed class JobProcess(IDriver driver, WorkMemory memory, AgentPaths p
             ["PATH"] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
             ["HOME"] = "/root",
 
-            // Nobody can answer a question.
+            // The command has no terminal, so it must not prompt.
             ["DEBIAN_FRONTEND"] = "noninteractive",
             [InstanceVariables.Node] = node,
             ["PRYVD_JOB"] = ask.Job.Id.ToString(CultureInfo.InvariantCulture),

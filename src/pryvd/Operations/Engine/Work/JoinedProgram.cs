@@ -6,26 +6,29 @@ using Pryvd.Agent.Runner;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>How a joined program ended.</summary>
-/// <param name="ExitCode">Null when it was killed.</param>
-/// <param name="LastWords">The end of what it wrote to standard error, on one line.</param>
+/// <summary>The result of a piped process.</summary>
+/// <param name="ExitCode">Null if the process was killed.</param>
+/// <param name="LastWords">The end of its standard error, on one line.</param>
 internal sealed record JoinedEnd(int? ExitCode, string LastWords);
 
-/// <summary>A program that runs as instances do, with its standard streams in the hands of this daemon. It ends when nobody is at the other end.</summary>
-/// <param name="driver">Null for a child of this process.</param>
+/// <summary>
+/// A process that is run like an instance, but with its standard streams piped to this daemon. It is killed if the other end of
+/// the pipes fails.
+/// </summary>
+/// <param name="driver">Null to run it as a child of this process.</param>
 internal sealed class JoinedProgram(BoundedCommand program, IDriver? driver)
 {
     private const int MostLastWords = 300;
 
-    /// <summary>Enough to recognise the value of a variable, of which no part may be left.</summary>
+    /// <summary>Large enough to recognize the whole value of a variable, so that redaction leaves no part of it.</summary>
     private const int MostKept = 8_192;
 
     private string _lastWords = "";
 
-    /// <param name="feed">Writes its standard input, and returns where that ends.</param>
-    /// <param name="drain">Reads its standard output to the end.</param>
-    /// <param name="cancel">Kills it with all that it started.</param>
-    /// <exception cref="DriverException">It could not be started, or was lost.</exception>
+    /// <param name="feed">Writes the standard input. The input is closed when the function returns.</param>
+    /// <param name="drain">Reads the standard output to the end.</param>
+    /// <param name="cancel">Kills the process and all its children.</param>
+    /// <exception cref="DriverException">The process could not be started, or was lost.</exception>
     public async Task<JoinedEnd> RunAsync(Func<Stream, CancellationToken, Task> feed, Func<Stream, CancellationToken, Task> drain, CancellationToken cancel)
     {
         if (program.Release is not { } release)
@@ -53,7 +56,7 @@ internal sealed class JoinedProgram(BoundedCommand program, IDriver? driver)
         await using var output = new AnonymousPipeServerStream(PipeDirection.In);
         await using var errors = new AnonymousPipeServerStream(PipeDirection.In);
 
-        // Named first: the program's end of a pipe then stays open when ours is closed early.
+        // Get the handles first, so that the process's end of a pipe stays open even if our end is closed early.
         var order = OrderOf(input, output, errors);
         using var life = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var feeding = EndWithAsync(FeedAsync(input, feed, life.Token), life);
@@ -63,7 +66,8 @@ internal sealed class JoinedProgram(BoundedCommand program, IDriver? driver)
             var end = (driver is null ? null : await driver.RunAsync(order, life.Token).ConfigureAwait(false))
                 ?? new CommandEnd(await program.RunHereAsync(Of(input), Of(output), Of(errors), life.Token).ConfigureAwait(false));
 
-            // What the program had open is closed with it. Without these ends, reading comes to the end of what it wrote.
+            // The process has closed its handles by exiting. Closing our copies of them lets the readers reach the end of the
+            // output.
             Release(input, output, errors);
             await reading.ConfigureAwait(false);
             return new JoinedEnd(end.ExitCode, _lastWords);
@@ -84,7 +88,7 @@ internal sealed class JoinedProgram(BoundedCommand program, IDriver? driver)
         }
     }
 
-    /// <summary>The program's end of a pipe, where this daemon is the one that has it.</summary>
+    /// <summary>Opens the process's end of a pipe, for a process that is a child of this daemon.</summary>
     private static AnonymousPipeClientStream Of(AnonymousPipeServerStream pipe) =>
         new(pipe.CanWrite ? PipeDirection.In : PipeDirection.Out, pipe.ClientSafePipeHandle);
 
@@ -95,7 +99,7 @@ internal sealed class JoinedProgram(BoundedCommand program, IDriver? driver)
         Input = PathOf(input),
     };
 
-    /// <summary>By which another process opens its end of a pipe.</summary>
+    /// <summary>Returns the path through which another process opens its end of a pipe.</summary>
     public static string PathOf(AnonymousPipeServerStream pipe) =>
         string.Create(CultureInfo.InvariantCulture, $"/proc/{Environment.ProcessId}/fd/{pipe.ClientSafePipeHandle.DangerousGetHandle()}");
 
@@ -107,13 +111,13 @@ internal sealed class JoinedProgram(BoundedCommand program, IDriver? driver)
         }
         catch (IOException)
         {
-            // The program reads no more; its end says why.
+            // The process has stopped reading. Its exit status gives the reason.
         }
 
         await input.DisposeAsync().ConfigureAwait(false);
     }
 
-    /// <summary>A program that nobody speaks with is of no use.</summary>
+    /// <summary>Kills the process if transferring its input or output fails.</summary>
     private static async Task EndWithAsync(Task speaking, CancellationTokenSource life)
     {
         try

@@ -2,14 +2,14 @@ using Pryvd.Agent.Logs;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>The last line that a process for a job printed, which says what came of it.</summary>
+/// <summary>Reads the last output line of a job's process, which holds its result.</summary>
 internal static class LastLine
 {
-    /// <summary>The guard may add words of its own.</summary>
+    /// <summary>Several lines are read because the guard may append its own.</summary>
     private const int Looked = 5;
 
-    /// <param name="folder">Of its output.</param>
-    /// <returns>Empty when there is none.</returns>
+    /// <param name="folder">The process's log folder.</param>
+    /// <returns>An empty string if there is no output.</returns>
     public static async Task<string> OfAsync(string folder, CancellationToken cancel)
     {
         var last = "";

@@ -5,13 +5,12 @@ using Pryvd.Store;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>What this node does for operations, beside running its instances.</summary>
+/// <summary>Runs this node's background work for operations.</summary>
 internal static class NodeOperations
 {
     /// <summary>Runs until cancelled.</summary>
-    /// <param name="parts">Of the node's agent.</param>
-    /// <param name="local">What this node notes for itself.</param>
-    /// <param name="cancel">The session ends.</param>
+    /// <param name="local">This node's local, unreplicated store.</param>
+    /// <param name="cancel">Cancelled when the session ends.</param>
     public static Task RunAsync(AgentParts parts, LocalStore local, CancellationToken cancel)
     {
         var processes = new JobProcess(parts.Driver, parts.Work, parts.Self.Paths, parts.Self.Name);

@@ -5,15 +5,15 @@ using Pryv.V1;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>What a person and a program in an instance say to each other, as pieces of a stream between nodes.</summary>
+/// <summary>Converts the input and output of an exec session to and from chunks of a stream between nodes.</summary>
 internal static class ProgramPieces
 {
-    /// <summary>What the opening of such a stream asks for.</summary>
+    /// <summary>The stream kind that the opening message requests.</summary>
     public const string Name = "program";
 
     private const int MostBytes = 256 << 10;
 
-    /// <summary>Input as pieces that a link takes.</summary>
+    /// <summary>Splits input into chunks that are small enough for a peer connection.</summary>
     public static IEnumerable<StreamPiece> Of(ProgramInput input)
     {
         if (input.WhatCase != ProgramInput.WhatOneofCase.Data)
@@ -30,7 +30,7 @@ internal static class ProgramPieces
 
     public static ProgramOutput OutputOf(StreamPiece piece) => piece.Output ?? new ProgramOutput { Data = piece.Data };
 
-    /// <summary>The person, at the program's node.</summary>
+    /// <summary>Represents the caller on the node where the process runs.</summary>
     public sealed class Input(IAsyncStreamReader<StreamPiece> from) : IAsyncStreamReader<ProgramInput>
     {
         public ProgramInput Current => from.Current.Input ?? new ProgramInput { Data = from.Current.Data };

@@ -5,20 +5,23 @@ using Job = Pryvd.Model.Jobs.Job;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>What another node may be joined with: a program that this node composes itself.</summary>
-/// <param name="Name">As callers ask for it.</param>
-/// <param name="Compose">The program for this caller and job. An <see cref="Grpc.Core.RpcException"/> refuses it and says why.</param>
+/// <summary>A kind of stream that another node may open. This node builds the command behind the stream itself.</summary>
+/// <param name="Name">The name by which callers request the stream.</param>
+/// <param name="Compose">Builds the command for a caller and job, or rejects the request with an
+/// <see cref="Grpc.Core.RpcException"/>.</param>
 internal sealed record StreamKind(string Name, Func<StreamAsk, CancellationToken, Task<BoundedCommand>> Compose)
 {
-    /// <summary>Whether it is only for an open job. Otherwise the number of the job is any that tells this stream from others.</summary>
+    /// <summary>
+    /// Whether the stream requires an open job. If not, the job id is just a number that distinguishes the stream from others.
+    /// </summary>
     public bool IsForJobs { get; init; } = true;
 
     public static readonly IReadOnlyList<StreamKind> All = [HomeStream.Kind, HomeStream.Files, HomeStream.Size, HomeStream.Digests, UserStreams.Export, UserStreams.Verify, UserStreams.Replica, UserStreams.Given, StoreStream.Kind, .. StandbyStream.All, .. KeptFetch.Streams, .. CopyFetch.Streams];
 }
 
-/// <summary>What a node asks for, as this node's own copy of the state knows it.</summary>
-/// <param name="Job">It is open; without values for a kind that needs none.</param>
-/// <param name="Caller">The node at the other end, by its certificate.</param>
-/// <param name="Parts">Of this node's agent.</param>
-/// <param name="Opening">What the caller said.</param>
+/// <summary>Another node's request for a stream, resolved against this node's own copy of the state.</summary>
+/// <param name="Job">An open job, or an empty placeholder for a kind that needs no job.</param>
+/// <param name="Caller">The calling node, identified by its certificate.</param>
+/// <param name="Parts">The context of this node's agent.</param>
+/// <param name="Opening">The caller's opening message.</param>
 internal sealed record StreamAsk(ClusterState State, Job Job, NodeId Caller, AgentParts Parts, StreamOpening Opening);

@@ -10,37 +10,40 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Joins other nodes with programs of this one, where an open job says so in this node's own copy of the state.</summary>
-/// <param name="compose">The program for a node and what it asks for, and its driver. An <see cref="RpcException"/> refuses it.</param>
-/// <param name="agent">Runs programs for people; null where there is none.</param>
-/// <param name="entered">Told before that: who wants it, and what.</param>
+/// <summary>
+/// Connects other nodes to processes on this node, if an open job in this node's own copy of the state allows it.
+/// </summary>
+/// <param name="compose">Returns the command and driver for a node's request, or rejects the request with an
+/// <see cref="RpcException"/>.</param>
+/// <param name="agent">Runs exec sessions for operators. Null if the node has no agent.</param>
+/// <param name="entered">Called with the caller and the request before an exec session starts.</param>
 internal sealed class StreamServer(
     Func<string, StreamOpening, CancellationToken, Task<(BoundedCommand Program, IDriver Driver)>> compose, NodeAgent? agent = null, Action<string, Pryv.V1.ProgramOrder>? entered = null)
 {
-    /// <summary>Without a byte in either direction the other end is gone, or hangs.</summary>
+    /// <summary>After this long without traffic in either direction, the other end is assumed to be dead or hung.</summary>
     private static readonly TimeSpan Idle = TimeSpan.FromMinutes(10);
 
     private static readonly Job NoJob = new() { Kind = "", Subjects = [], Values = ImmutableSortedDictionary<string, string>.Empty, Step = "" };
 
     private readonly StreamSlots _slots = new();
 
-    /// <summary>For a node without an agent.</summary>
+    /// <summary>The server for a node without an agent.</summary>
     public static readonly StreamServer None = new((_, _, _) => throw Errors.Conflict("This node runs no programs."));
 
-    /// <summary>Composes what <see cref="StreamKind.All"/> has.</summary>
+    /// <summary>Creates a server for the kinds in <see cref="StreamKind.All"/>.</summary>
     public static StreamServer Of(NodeAgent agent, Action<string, Pryv.V1.ProgramOrder> entered) => new((node, opening, cancel) => ComposeAsync(agent, node, opening, cancel), agent, entered);
 
-    /// <param name="node">The one that calls, by its certificate.</param>
+    /// <param name="node">The calling node, identified by its certificate.</param>
     public async Task ServeAsync(string node, IAsyncStreamReader<StreamPiece> from, IServerStreamWriter<StreamPiece> to, CancellationToken over)
     {
         if (!await from.MoveNext(over).ConfigureAwait(false) || from.Current.Opening is not { } opening)
         {
-            throw Errors.Invalid("A stream begins with what is wanted.");
+            throw Errors.Invalid("A stream must start with an opening message.");
         }
 
         if (opening.What == ProgramPieces.Name && agent is { Parts.Session: { } session })
         {
-            // People there may only look, however they got to this port.
+            // Callers on a read-only node may not run commands, no matter how they reached this port.
             var asking = session.Store.Read().State.Nodes.Find(new NodeId(node));
             if (asking?.MayOperate() == false)
             {
@@ -48,7 +51,7 @@ internal sealed class StreamServer(
             }
 
             var order = from.Current.Input.Order;
-            entered?.Invoke(opening.Caller.Length > 0 ? opening.Caller : $"somebody on {asking?.Name ?? node}", order);
+            entered?.Invoke(opening.Caller.Length > 0 ? opening.Caller : $"a caller on {asking?.Name ?? node}", order);
             await agent.RunProgramAsync(order, new ProgramPieces.Input(from), new ProgramPieces.Output(to), over).ConfigureAwait(false);
             return;
         }
@@ -66,15 +69,15 @@ internal sealed class StreamServer(
         }
         catch (DriverException lost) when (!over.IsCancellationRequested)
         {
-            throw new RpcException(new Status(StatusCode.Aborted, $"The program for it could not be run: {lost.Message}"));
+            throw new RpcException(new Status(StatusCode.Aborted, $"The process for the stream could not be run: {lost.Message}"));
         }
         catch (IOException failure) when (!over.IsCancellationRequested)
         {
-            throw Errors.Conflict($"The program for it could not be run: {failure.Message}");
+            throw Errors.Conflict($"The process for the stream could not be run: {failure.Message}");
         }
         catch (OperationCanceledException) when (!over.IsCancellationRequested)
         {
-            throw new RpcException(new Status(StatusCode.Aborted, $"The stream was ended: another one took its place, or nothing came through it for {Idle.TotalMinutes:0} minutes."));
+            throw new RpcException(new Status(StatusCode.Aborted, $"The stream was closed: another stream replaced it, or it was idle for {Idle.TotalMinutes:0} minutes."));
         }
         finally
         {
@@ -91,20 +94,25 @@ internal sealed class StreamServer(
     private static async Task<(BoundedCommand Program, IDriver Driver)> ComposeAsync(NodeAgent agent, string node, StreamOpening opening, CancellationToken cancel)
     {
         var kind = StreamKind.All.FirstOrDefault(kind => kind.Name == opening.What)
-            ?? throw new RpcException(new Status(StatusCode.Unimplemented, $"This node's version of pryvd knows no stream '{Clip.To(opening.What, Names.MaxName)}'."));
+            ?? throw new RpcException(new Status(StatusCode.Unimplemented, $"This node's version of pryvd does not support the stream '{Clip.To(opening.What, Names.MaxName)}'."));
         if (agent.Parts is not { } parts || await parts.Session.ReadIndexAsync().WaitAsync(cancel).ConfigureAwait(false) is null)
         {
             throw Errors.NoLeader("The stream was not opened");
         }
 
         var state = parts.Session.Store.Read().State;
-        var job = !kind.IsForJobs ? NoJob : state.Jobs.GetValueOrDefault(opening.Job) is { IsOpen: true } open
-            ? open
-            : throw Errors.Conflict($"Job {opening.Job} is not under way, so nothing is streamed for it.");
+        var job = NoJob;
+        if (kind.IsForJobs)
+        {
+            job = state.Jobs.GetValueOrDefault(opening.Job) is { IsOpen: true } open
+                ? open
+                : throw Errors.Conflict($"Job {opening.Job} is not running, so no stream can be opened for it.");
+        }
+
         return (await kind.Compose(new StreamAsk(state, job, new NodeId(node), parts, opening), cancel).ConfigureAwait(false), parts.Driver);
     }
 
-    /// <summary>What is read shows that somebody is there.</summary>
+    /// <summary>Resets the idle timeout on every read.</summary>
     private sealed class Awake(IAsyncStreamReader<StreamPiece> from, CancellationTokenSource life) : IAsyncStreamReader<StreamPiece>
     {
         public StreamPiece Current => from.Current;

@@ -2,7 +2,10 @@ using Grpc.Core;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>The streams of this node: a bounded number, and one for each purpose of a job. A new one ends the one before, whose caller was lost.</summary>
+/// <summary>
+/// Limits the number of open streams on this node and allows one per job and purpose. A new stream cancels the previous one,
+/// whose caller is assumed to be lost.
+/// </summary>
 internal sealed class StreamSlots
 {
     private const int Most = 32;
@@ -10,8 +13,8 @@ internal sealed class StreamSlots
     private readonly Dictionary<(string What, long Job), CancellationTokenSource> _taken = [];
     private readonly Lock _gate = new();
 
-    /// <returns>Cancelled when the stream shall end. Given back with <see cref="Leave"/>.</returns>
-    /// <exception cref="RpcException">There are too many.</exception>
+    /// <returns>A source that is cancelled when the stream must close. Release it with <see cref="Leave"/>.</returns>
+    /// <exception cref="RpcException">Too many streams are open.</exception>
     public CancellationTokenSource Enter(string what, long job, CancellationToken cancel)
     {
         CancellationTokenSource? former;
@@ -21,7 +24,7 @@ internal sealed class StreamSlots
             if (!_taken.Remove((what, job), out former) && _taken.Count >= Most)
             {
                 own.Dispose();
-                throw new RpcException(new Status(StatusCode.ResourceExhausted, $"{Most} streams of this node are open, which is the most that may be; it is tried again."));
+                throw new RpcException(new Status(StatusCode.ResourceExhausted, $"This node has reached its limit of {Most} open streams; the request will be retried."));
             }
 
             _taken[(what, job)] = own;
@@ -33,7 +36,7 @@ internal sealed class StreamSlots
         }
         catch (ObjectDisposedException)
         {
-            // It has ended by itself.
+            // The previous stream has already finished.
         }
 
         return own;

@@ -2,21 +2,22 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>One thing that jobs can want of a node. Each operation has its own ones (<see cref="NodeOperations"/>).</summary>
-/// <param name="Action">As <see cref="JobWork.Action"/> names it.</param>
-/// <param name="Do">
-/// Does it, and returns what its job has to know. It is called once more when the daemon was restarted meanwhile. All that it throws is a failure, which the
-/// job hears of.
-/// </param>
+/// <summary>
+/// A kind of work that jobs can assign to a node. Each operation defines its own kinds (<see cref="NodeOperations"/>).
+/// </summary>
+/// <param name="Action">The matching value of <see cref="JobWork.Action"/>.</param>
+/// <param name="Do">Performs the work and returns the result for the job. It is called again if the daemon restarts in between.
+/// Any exception is reported to the job as a failure.</param>
 internal sealed record WorkKind(string Action, Func<WorkAsk, CancellationToken, Task<string>> Do)
 {
-    /// <summary>Runs when its end is noted on the disk, and nothing is needed any more to find that.</summary>
+    /// <summary>Cleanup that runs once the result has been recorded on disk.</summary>
     public Func<CancellationToken, Task> After { get; init; } = _ => Task.CompletedTask;
 }
 
-/// <summary>What a job wants of this node now.</summary>
-/// <param name="Job">As this node knows it.</param>
-/// <param name="IsAgain">Whether it was begun by a former daemon.</param>
-/// <param name="IsAfterBoot">Whether the machine was restarted since it was begun.</param>
-/// <param name="Over">The daemon stops. What has to be done even for a job that is cancelled ends with this alone.</param>
+/// <summary>Work that a job has assigned to this node.</summary>
+/// <param name="Job">The job according to this node's copy of the state.</param>
+/// <param name="IsAgain">Whether an earlier run of the daemon started the work.</param>
+/// <param name="IsAfterBoot">Whether the machine has rebooted since the work was started.</param>
+/// <param name="Over">Cancelled when the daemon stops. Work that must finish even for a cancelled job uses only this
+/// token.</param>
 internal sealed record WorkAsk(Job Job, JobWork Work, bool IsAgain, bool IsAfterBoot, CancellationToken Over);

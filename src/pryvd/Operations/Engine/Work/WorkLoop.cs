@@ -11,17 +11,19 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>What jobs want of this node (R9), read from its own copy of the state and handed on until it is done.</summary>
+/// <summary>
+/// Reads the work that jobs assign to this node (R9) from the local copy of the state and dispatches it until it is done.
+/// </summary>
 internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, BackupWork backups)
 {
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan BusyPace = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan TidyPace = TimeSpan.FromSeconds(2);
 
-    /// <summary>After a longer one the cluster's time has leapt, or this node did not run.</summary>
+    /// <summary>A longer gap between cleanups means that the cluster time jumped or this node was not running.</summary>
     private static readonly TimeSpan LongestPause = TimeSpan.FromHours(1);
 
-    /// <summary>How exactly a disk says how old it is.</summary>
+    /// <summary>How often the last-used timestamp is written to the data disk.</summary>
     private const long UsedEachMs = 60_000;
 
     private readonly LeftTakeOver _takeOver = new(parts);
@@ -38,10 +40,13 @@ internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, 
 
     private ClusterState State => parts.Session.Store.Read().State;
 
-    /// <summary>Runs until cancelled. What was begun goes on. Nothing is awaited here that takes long: an instance may stand still for what comes next.</summary>
+    /// <summary>
+    /// Runs until cancelled. Work that has started continues. The loop awaits nothing slow, because an instance may be paused
+    /// until the next work starts.
+    /// </summary>
     public async Task RunAsync(CancellationToken cancel)
     {
-        // After a failure of this loop, what runs is known still, and not begun a second time.
+        // The runner survives a failure of this loop, so that running work is not started twice.
         var runner = _runner ??= new WorkRunner(kinds, parts.Work, Reboot.BootMark, FindAsync, Log);
         for (var tidiedAt = 0L; ;)
         {
@@ -53,15 +58,15 @@ internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, 
                 tidiedAt = Stopwatch.GetTimestamp();
                 _takeOver.Look(cancel);
                 _returned.Look(cancel);
-                _tidying = _tidying.IsCompleted ? Task.Run(() => TryAsync("What operations left on this node could not be tidied up", TidyAsync, cancel), cancel) : _tidying;
-                _lettingGo = _lettingGo.IsCompleted ? Task.Run(() => TryAsync("Writes that were held for a backup wait for the next look", stop => LetWritesGoAsync(wanted, stop), cancel), cancel) : _lettingGo;
+                _tidying = _tidying.IsCompleted ? Task.Run(() => TryAsync("Could not clean up the files that operations left on this node", TidyAsync, cancel), cancel) : _tidying;
+                _lettingGo = _lettingGo.IsCompleted ? Task.Run(() => TryAsync("Could not thaw writes that were frozen for a backup (will retry)", stop => LetWritesGoAsync(wanted, stop), cancel), cancel) : _lettingGo;
             }
 
             await MoreAsync(state.Jobs, cancel).ConfigureAwait(false);
         }
     }
 
-    /// <summary>While jobs run, what changes with them is seen at once.</summary>
+    /// <summary>Waits for the poll interval. While jobs are running, a change to them ends the wait at once.</summary>
     private async Task MoreAsync(ImmutableSortedDictionary<long, Job> known, CancellationToken cancel)
     {
         var isBusy = known.Values.Any(job => job.IsOpen);
@@ -71,11 +76,13 @@ internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, 
         }
     }
 
-    /// <summary>A node that catches up reads what was wanted long ago: nothing begins before the leader has said how far the state goes (O4).</summary>
+    /// <summary>
+    /// A node that is catching up sees outdated work, so nothing starts before the leader has confirmed the read index (O4).
+    /// </summary>
     private async Task<Job?> FindAsync(long job, JobWork work) =>
         (parts.Work.Find(work.Id) is not null || await parts.Session.ReadIndexAsync().ConfigureAwait(false) is not null) && State.Jobs.GetValueOrDefault(job) is { IsOpen: true } found && found.Work == work ? found : null;
 
-    /// <summary>What fails is tried again at the next look; each problem is logged once.</summary>
+    /// <summary>Failed work is retried at the next poll. Each distinct error is logged once.</summary>
     private async Task TryAsync(string otherwise, Func<CancellationToken, Task> work, CancellationToken cancel)
     {
         try
@@ -104,13 +111,14 @@ internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, 
 
         _tidiedAt = now;
 
-        // A node that has heard of no leader since its start knows no time but that of its own clock.
+        // A node that has not heard from a leader since it started has only its own clock, not the cluster time.
         if (parts.Session.LeaderSilence is not null && Directory.Exists(parts.Self.Paths.Homes))
         {
             parts.Session.Parts.UseHomes(now.ToUnixTimeMilliseconds(), UsedEachMs);
         }
 
-        // On a machine that was off there may be the last copy of what was lost meanwhile, and only the state of now knows that.
+        // A machine that was switched off may hold the last copy of data that was lost in the meantime. Only the current state
+        // shows that, so catch up before deleting.
         var copies = _catalog.Scan();
         var decisions = _retention.Plan(copies, State, now);
         if (decisions.Any(decision => decision.Action == RetentionAction.Delete))
@@ -133,9 +141,9 @@ internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, 
         DeleteOutputBefore(parts.Self.Paths.Logs, State.Jobs.Keys.FirstOrDefault());
     }
 
-    /// <summary>Output is kept as long as its job is.</summary>
-    /// <param name="logs">The folder with the output of all that runs here.</param>
-    /// <param name="job">The oldest that is kept.</param>
+    /// <summary>Deletes the output of jobs that are no longer retained.</summary>
+    /// <param name="logs">The folder with the output of everything that runs on this node.</param>
+    /// <param name="job">The oldest retained job.</param>
     internal static void DeleteOutputBefore(string logs, long job)
     {
         foreach (var folder in JobWork.FoldersBefore(job, Directory.EnumerateDirectories(logs)).ToList())

@@ -9,19 +9,22 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Carries out what jobs want of this node: each thing once, however often it is asked, and beside all others. Whatever goes wrong is told to its job.</summary>
-/// <param name="memory">What was begun, and how it ended.</param>
-/// <param name="boot">Another one after each boot of the machine.</param>
-/// <param name="find">The job, from a state that is current; null for one that does not want this any more.</param>
+/// <summary>
+/// Runs the work that jobs assign to this node. Items run concurrently, and each runs once however often it is requested.
+/// Failures are reported to the job.
+/// </summary>
+/// <param name="memory">Records started work and its results.</param>
+/// <param name="boot">An id that changes with every boot of the machine.</param>
+/// <param name="find">Returns the job from an up-to-date state, or null if the job no longer wants the work.</param>
 internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkMemory memory, string boot, Func<long, JobWork, Task<Job?>> find, ILogger log)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<string, CancellationTokenSource> _running = new(StringComparer.Ordinal);
 
-    /// <summary>Begins what is new, and stops what nobody wants any more. Waits for nothing.</summary>
-    /// <param name="wanted">All that jobs want of this node now.</param>
-    /// <param name="over">The daemon stops. What runs is then under way still.</param>
+    /// <summary>Starts new work and cancels work that is no longer wanted. Does not block.</summary>
+    /// <param name="wanted">All work that is currently assigned to this node.</param>
+    /// <param name="over">Cancelled when the daemon stops. Running work then stays recorded as running.</param>
     public void Look(IReadOnlyList<(long Job, JobWork Work)> wanted, CancellationToken over)
     {
         memory.Wanted = wanted.Select(item => item.Work.Id).ToHashSet(StringComparer.Ordinal);
@@ -41,7 +44,7 @@ internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkMemory memor
             }
             else if (memory.Find(work.Id) is null or { State: WorkState.Running })
             {
-                // In this order: what has ended a moment ago is in the memory by now.
+                // The order of the checks matters: work that has just left the running set is already recorded as finished.
                 var life = _running[work.Id] = CancellationTokenSource.CreateLinkedTokenSource(over);
                 _ = Task.Run(() => RunAsync(job, work, life, over), CancellationToken.None);
             }
@@ -63,11 +66,11 @@ internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkMemory memor
         }
         catch (OperationCanceledException) when (over.IsCancellationRequested)
         {
-            // The next daemon goes on with it.
+            // The work is resumed after the daemon restarts.
         }
         catch (Exception failure)
         {
-            log.LogError(failure, "Work {Work} of job {Job} is looked at again", work.Id, job);
+            log.LogError(failure, "Work {Work} of job {Job} hit an error and will be retried", work.Id, job);
         }
         finally
         {
@@ -82,10 +85,10 @@ internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkMemory memor
         {
             if (ask is { IsAgain: false, Work.Stop: true })
             {
-                return (WorkState.Failed, "it was cancelled before it began");
+                return (WorkState.Failed, "it was cancelled before it started");
             }
 
-            var kind = KindOf(ask.Work) ?? throw new WorkException($"this node's version of pryvd does not know '{ask.Work.Action}'");
+            var kind = KindOf(ask.Work) ?? throw new WorkException($"this node's version of pryvd does not support '{ask.Work.Action}'");
             return (WorkState.Done, await kind.Do(ask, cancel).ConfigureAwait(false));
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested && !ask.Over.IsCancellationRequested)
@@ -105,7 +108,10 @@ internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkMemory memor
 
     private WorkKind? KindOf(JobWork work) => kinds.FirstOrDefault(kind => kind.Action == work.Action);
 
-    /// <summary>Notes on the disk how work stands. Of what has begun the first boot counts. A full disk has room again at some time.</summary>
+    /// <summary>
+    /// Records the state of the work on disk, keeping the boot id from its first start. Retries until the write succeeds, because
+    /// a full disk is freed eventually.
+    /// </summary>
     private async Task KeepAsync(JobWork work, WorkState state, string detail, CancellationToken over)
     {
         var next = new WorkMemory.Begun(work.Id, memory.Find(work.Id)?.Boot ?? boot, state, Clip.To(detail, Job.MaxMessage));
@@ -118,7 +124,7 @@ internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkMemory memor
             }
             catch (Exception failure)
             {
-                log.LogWarning("What came of work for a job could not be noted in local.db, and is tried again: {Reason}", failure.Message);
+                log.LogWarning("Could not record the result of a job's work in local.db; retrying: {Reason}", failure.Message);
                 await Task.Delay(Pause, over).ConfigureAwait(false);
             }
         }
@@ -132,14 +138,14 @@ internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkMemory memor
         }
         catch (ObjectDisposedException)
         {
-            // It has ended by itself.
+            // The work has already finished.
         }
     }
 }
 
-/// <summary>Work for a job cannot be done on this node as things are; the message says why.</summary>
+/// <summary>Work for a job cannot be done on this node in its current state. The message gives the reason.</summary>
 internal sealed class WorkException(string message) : Exception(message)
 {
-    /// <summary>Nobody can tell whether it was carried out.</summary>
+    /// <summary>True if it is unknown whether the work was carried out.</summary>
     public bool IsLost { get; init; }
 }

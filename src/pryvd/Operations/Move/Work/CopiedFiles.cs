@@ -6,16 +6,18 @@ using Pryvd.Guard.Native;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// What has changed at the source since its files were copied. Rsync leaves out a file with the same size and time, which a replaced one can have
-/// ('tar x', 'cp -p'), and writes into all names of a file at once, though they may be different files by now. So before each copy the source lists its
-/// files, and what differs from the list before the former copy is marked here: rsync reads it again.
+/// Tracks which files have changed at the source since they were copied. Rsync skips a file with the same size and time, which a
+/// replaced file can have ('tar x', 'cp -p'). It also writes through all hard links of a file, although they may be separate
+/// files by now. So the source lists its files before each pass, and files that differ from the previous list are marked here so
+/// that rsync reads them again.
 /// </summary>
-/// <param name="folder">What is made equal to the source.</param>
-/// <param name="lists">Folder for the lists. They outlive this daemon, and end with the boot of the machine: a power cut takes data that was copied.</param>
+/// <param name="folder">The destination of the copy.</param>
+/// <param name="lists">Folder for the file lists. They survive a daemon restart but not a reboot, because a power failure can
+/// lose copied data.</param>
 internal sealed class CopiedFiles(IDriver? driver, string folder, string lists, SourceWords source)
 {
-    // Only what 'find' meets in the folder is touched, so no link leads out of it. Of several names of a file the last one stays and saves sending it
-    // again; rsync links the others anew. The time is one that no file of the source has.
+    // Only paths that 'find' reaches in the folder are touched, so no symlink can lead outside it. The last hard link of a file
+    // is kept to avoid sending the file again, and rsync recreates the others. The marker time is one that no source file has.
     private const string Script = """
         cd "$1"
         lists=$2
@@ -49,11 +51,11 @@ internal sealed class CopiedFiles(IDriver? driver, string folder, string lists, 
 
     private ContentCheck Check => new(driver, folder, Checked, source) { Without = Without };
 
-    /// <summary>Begins the copy, with what rounds have brought here for a standby: that is the same home, a little older.</summary>
-    /// <param name="standby">Of this node; there may be none.</param>
-    /// <param name="requireRoom">Called before the copy takes any.</param>
-    /// <param name="cancel">Gives up.</param>
-    /// <exception cref="WorkException">There is no room, or the standby cannot be copied.</exception>
+    /// <summary>
+    /// Seeds the copy from this node's standby, if there is one, since that is a slightly older copy of the same home.
+    /// </summary>
+    /// <param name="requireRoom">Called before the copy uses any disk space.</param>
+    /// <exception cref="WorkException">There is not enough free space, or the standby cannot be copied.</exception>
     public async Task BeginAsync(StandbyFolder standby, Func<Task> requireRoom, CancellationToken cancel)
     {
         Directory.CreateDirectory(lists, OwnerOnly);
@@ -71,18 +73,17 @@ internal sealed class CopiedFiles(IDriver? driver, string folder, string lists, 
         await requireRoom().ConfigureAwait(false);
         if (standby.Whole is { } whole)
         {
-            // Nothing has changed since the first round, so there is only this tree, and it stays the standby.
+            // Nothing has changed since the first round, so the standby has only this tree and must keep it.
             await LocalCopy.MakeAsync(driver, standby.TreeOf(whole.Tree), folder, cancel).ConfigureAwait(false);
             File.Copy(File.Exists(standby.FilesOf(whole.Tree)) ? standby.FilesOf(whole.Tree) : NullDevice.Path, Before, overwrite: true);
         }
     }
 
-    /// <summary>Marks what has changed, for the copy that comes next.</summary>
-    /// <param name="all">Marks everything, so that all data of both nodes is compared.</param>
+    /// <summary>Marks the changed files for the next pass.</summary>
+    /// <param name="all">Marks every file, so that all data on both nodes is compared.</param>
     /// <param name="isLive">Whether files may vanish while they are listed.</param>
-    /// <param name="patience">For how long a lost connection is tried again.</param>
-    /// <param name="cancel">Gives up.</param>
-    /// <exception cref="WorkException">It is not known what has changed.</exception>
+    /// <param name="patience">How long to retry after a lost connection.</param>
+    /// <exception cref="WorkException">The changed files could not be determined.</exception>
     public async Task MarkAsync(bool all, bool isLive, TimeSpan patience, CancellationToken cancel)
     {
         Directory.CreateDirectory(lists, OwnerOnly);
@@ -100,7 +101,10 @@ internal sealed class CopiedFiles(IDriver? driver, string folder, string lists, 
         }
     }
 
-    /// <summary>The copy is complete, so changes count from its list on. What was missing in that, because it moved meanwhile, is looked at again.</summary>
+    /// <summary>
+    /// Makes the current list the baseline after a complete pass. Files that the list missed because they were being moved are
+    /// checked again.
+    /// </summary>
     public void Keep() => File.Move(Now, Before, overwrite: true);
 
     /// <summary>Makes the next check read all files again.</summary>

@@ -3,17 +3,17 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>How one run of rsync ended, on this node and on the one that has the data.</summary>
-/// <param name="Source">Name of the other node.</param>
+/// <summary>The result of one rsync run, on this node and on the source node.</summary>
+/// <param name="Source">Name of the source node.</param>
 internal sealed record CopyEnd(JoinedEnd Here, SourceEnd There, string Source)
 {
-    /// <summary>Some files could not be read or written as they were, for example because one was cut off meanwhile.</summary>
+    /// <summary>Some files could not be read or written, for example because one was truncated during the copy.</summary>
     private const int Partial = 23;
 
-    /// <summary>Rsync lost count, as it does when one of several names of a file vanishes.</summary>
+    /// <summary>Rsync lost track of its file list, which happens when one of several hard links of a file vanishes.</summary>
     private const int Confused = 2;
 
-    /// <summary>A file that vanished while it was read.</summary>
+    /// <summary>A file vanished while it was being read.</summary>
     private const int Vanished = 24;
 
     /// <summary>One of rsync's own processes died.</summary>
@@ -22,30 +22,50 @@ internal sealed record CopyEnd(JoinedEnd Here, SourceEnd There, string Source)
     /// <inheritdoc cref="Crashed"/>
     private const int Terminated = 16;
 
-    /// <summary>Above it a program was ended by a signal.</summary>
+    /// <summary>Exit codes above this value mean that the process was killed by a signal.</summary>
     private const int BySignal = 128;
 
-    /// <summary>The connection broke; rsync is not to blame.</summary>
+    /// <summary>Whether the failure was a broken connection and not an rsync error.</summary>
     public bool IsLost => There.IsAway && IsOfConnection(Here.ExitCode);
 
-    /// <summary>What went wrong, for people.</summary>
-    public string Reason => There.Lost is { } lost && (There.IsRefused || IsOfConnection(Here.ExitCode)) ? LostCall.Reason(lost)
-        : There.Program is { ExitCode: not 0 } program ? Ended(program.ExitCode, program.LastWords, Source)
-        : Ended(Here.ExitCode ?? BySignal, Here.LastWords, "this node");
+    /// <summary>The error message for the operator.</summary>
+    public string Reason
+    {
+        get
+        {
+            if (There.Lost is { } lost && (There.IsRefused || IsOfConnection(Here.ExitCode)))
+            {
+                return LostCall.Reason(lost);
+            }
 
-    /// <param name="isLive">Whether files may change while they are copied. What is missing then comes with the next copy.</param>
+            return There.Program is { ExitCode: not 0 } program
+                ? Ended(program.ExitCode, program.LastWords, Source)
+                : Ended(Here.ExitCode ?? BySignal, Here.LastWords, "this node");
+        }
+    }
+
+    /// <param name="isLive">Whether files may change while they are copied. The next pass then copies whatever is
+    /// missing.</param>
     public bool IsComplete(bool isLive) => Here.ExitCode == 0 || (isLive && Here.ExitCode == Vanished);
 
-    /// <summary>Whether a change at the source may be the cause. Then the next copy brings what is missing.</summary>
+    /// <summary>
+    /// Whether a change at the source may have caused the failure. The next pass then copies whatever is missing.
+    /// </summary>
     public bool IsDisturbed => Here.ExitCode is Partial or Confused;
 
-    /// <summary>Whether the next run can do better.</summary>
+    /// <summary>Whether another run might succeed.</summary>
     public bool MayGoOn(bool isLive) => !There.IsRefused && (IsOfConnection(Here.ExitCode) || Here.ExitCode is null or Crashed or Terminated or > BySignal || (isLive && IsDisturbed));
 
-    /// <summary>Exit codes of a connection that was lost, or could not be made.</summary>
+    /// <summary>Whether the exit code means that the connection was lost or could not be established.</summary>
     private static bool IsOfConnection(int? code) => code is 5 or 10 or 12 or 14 or 20 or 30 or 35 or 255;
 
-    private static string Ended(int code, string words, string node) => code > BySignal
-        ? string.Create(CultureInfo.InvariantCulture, $"rsync on {node} was killed by signal {code - BySignal}; 'journalctl -k' says whether the machine had no memory left")
-        : words.Length > 0 ? words : string.Create(CultureInfo.InvariantCulture, $"rsync on {node} ended with exit code {code}");
+    private static string Ended(int code, string words, string node)
+    {
+        if (code > BySignal)
+        {
+            return string.Create(CultureInfo.InvariantCulture, $"rsync on {node} was killed by signal {code - BySignal}; 'journalctl -k' shows whether the machine ran out of memory");
+        }
+
+        return words.Length > 0 ? words : string.Create(CultureInfo.InvariantCulture, $"rsync on {node} exited with code {code}");
+    }
 }

@@ -8,7 +8,7 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Runs rsync until a copy is complete, however often the network breaks.</summary>
+/// <summary>Runs rsync until a copy is complete, retrying after network failures.</summary>
 internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress progress, IHomeSource source)
 {
     private const int BufferBytes = 256 << 10;
@@ -17,9 +17,8 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
 
     /// <param name="isLive">Whether files may change while they are copied.</param>
-    /// <param name="patience">For how long a lost connection is tried again.</param>
-    /// <param name="cancel">Ends it.</param>
-    /// <exception cref="WorkException">Something cannot be copied, or the other node is away for too long.</exception>
+    /// <param name="patience">How long to retry after a lost connection.</param>
+    /// <exception cref="WorkException">A file cannot be copied, or the source node is unreachable for too long.</exception>
     public async Task RunAsync(bool isLive, TimeSpan patience, CancellationToken cancel)
     {
         using var room = new RoomWatch(copy.Folder, cancel);
@@ -51,13 +50,16 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
                 throw new WorkException(end.Reason);
             }
 
-            progress.Say($"interrupted, and goes on when {source.Name} answers: {end.Reason}");
+            progress.Say($"interrupted; the copy resumes when {source.Name} answers: {end.Reason}");
             await Task.Delay(pause, cancel).ConfigureAwait(false);
             pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
         }
     }
 
-    /// <summary>Where files change all the time, something disturbs each copy, and the next one brings what is missing. But the same words each time are no accident.</summary>
+    /// <summary>
+    /// If files change constantly, every pass is disturbed and the next one catches up. The same error every time, however, is a
+    /// real failure.
+    /// </summary>
     private static bool IsByChance(List<string> failures) => failures.Count == SourceEnd.MostFailures && failures.Distinct(StringComparer.Ordinal).Count() > 1;
 
     /// <summary>
@@ -84,7 +86,9 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
         return await OnceAsync(copy with { IsSparse = false }, cancel);
     }
 
-    /// <summary>Rsync speaks through two pipes with the other node, whose words say more of a lost connection than its own.</summary>
+    /// <summary>
+    /// Rsync talks to the source node through two pipes. That node's error describes a lost connection better than rsync's own.
+    /// </summary>
     private async Task<CopyEnd> OnceAsync(HomeCopy run, CancellationToken cancel)
     {
         await using var up = new AnonymousPipeServerStream(PipeDirection.In);
@@ -102,7 +106,7 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
         return new CopyEnd(end, await joining.ConfigureAwait(false), source.Name);
     }
 
-    /// <summary>The other node always has something to say, if only that it is there. When it is silent, its rsync hangs.</summary>
+    /// <summary>The source always sends something, if only keep-alives. If it sends nothing, its rsync is hung.</summary>
     private async Task PassOnAsync(Stream heard, Stream down, CancellationTokenSource life)
     {
         await using (down.ConfigureAwait(false))
@@ -116,7 +120,7 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
         }
     }
 
-    /// <summary>A guard that ends takes rsync with it. The next one can run it again.</summary>
+    /// <summary>If the guard exits, rsync dies with it. The next guard can run it again.</summary>
     private async Task<JoinedEnd> RunAsync(BoundedCommand command, CancellationToken life, CancellationToken cancel)
     {
         try
@@ -129,7 +133,7 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            return new JoinedEnd(null, string.Create(CultureInfo.InvariantCulture, $"rsync on {source.Name} has said nothing for {copy.Patience.TotalSeconds:0} s"));
+            return new JoinedEnd(null, string.Create(CultureInfo.InvariantCulture, $"rsync on {source.Name} has sent nothing for {copy.Patience.TotalSeconds:0} s"));
         }
     }
 }

@@ -6,9 +6,9 @@ using Pryvd.Guard.Output;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// How far a copy is, for those who watch its job: lines in the output of the job on this node, some seconds apart. Nothing of it is replicated.
+/// Reports the progress of a copy as lines in the job's output on this node, a few seconds apart. Progress is not replicated.
 /// </summary>
-/// <param name="folder">Of the job's output.</param>
+/// <param name="folder">The job's log folder.</param>
 internal sealed partial class CopyProgress(string folder, TimeProvider clock) : IDisposable
 {
     private const long LogBytes = 1 << 20;
@@ -20,7 +20,7 @@ internal sealed partial class CopyProgress(string folder, TimeProvider clock) : 
     private long _saidAt;
     private int _said = -1;
 
-    /// <param name="output">What rsync prints with --info=progress2.</param>
+    /// <param name="output">The output of rsync with --info=progress2.</param>
     public async Task FollowAsync(Stream output, CancellationToken cancel)
     {
         using var reader = new StreamReader(output, Encoding.Latin1);
@@ -42,7 +42,7 @@ internal sealed partial class CopyProgress(string folder, TimeProvider clock) : 
         }
     }
 
-    /// <summary>Hears each line as well.</summary>
+    /// <summary>Also receives each reported line.</summary>
     public Action<string>? Heard { get; init; }
 
     public void Say(string text)
@@ -55,7 +55,7 @@ internal sealed partial class CopyProgress(string folder, TimeProvider clock) : 
 
     public void Dispose() => _log.Dispose();
 
-    /// <summary>The line that people see for one of rsync's; null when that says nothing of progress.</summary>
+    /// <summary>Converts a line of rsync's output into a progress line. Returns null if it contains no progress.</summary>
     public static (int Percent, string Text)? Read(string line) => Progress().Match(line) is { Success: true } match
         ? (int.Parse(match.Groups[2].ValueSpan, CultureInfo.InvariantCulture), $"{match.Groups[2]} %, {match.Groups[1]} bytes, {match.Groups[3]}, {match.Groups[4]} left")
         : null;

@@ -2,15 +2,19 @@ using System.Diagnostics;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Makes a folder equal to a home on another node: while the instance runs, and once more when it has stopped.</summary>
+/// <summary>
+/// Synchronizes a folder with a home on another node: repeatedly while the instance runs, and once more after it has stopped.
+/// </summary>
 internal sealed class CopyRounds(CopyPass pass, CopiedFiles files)
 {
-    /// <summary>Copies while the instance runs: the last one before it stops shall take no longer than <see cref="Short"/>.</summary>
+    /// <summary>
+    /// Maximum number of passes while the instance runs. Passes are repeated until one takes less than <see cref="Short"/>.
+    /// </summary>
     private const int Most = 4;
 
     private static readonly TimeSpan Short = TimeSpan.FromSeconds(3);
 
-    /// <summary>The instance does not run meanwhile.</summary>
+    /// <summary>Short, because the instance is down during the final pass.</summary>
     private static readonly TimeSpan LastPatience = TimeSpan.FromSeconds(15);
 
     /// <param name="verify">Also compares the files that standby rounds or an earlier attempt have verified.</param>
@@ -48,7 +52,8 @@ internal sealed class CopyRounds(CopyPass pass, CopiedFiles files)
         }
     }
 
-    /// <inheritdoc cref="FirstAsync"/>
+    /// <summary>Makes the final pass after the instance has stopped.</summary>
+    /// <exception cref="WorkException">The data cannot be copied.</exception>
     public async Task LastAsync(CancellationToken cancel)
     {
         await files.MarkAsync(all: false, isLive: false, LastPatience, cancel).ConfigureAwait(false);

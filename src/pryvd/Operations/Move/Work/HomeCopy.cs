@@ -2,35 +2,36 @@ using Pryvd.Agent.Runner;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>One run of rsync that makes a folder of this node equal to the home of an instance on another one.</summary>
+/// <summary>One rsync run that synchronizes a folder on this node with the home of an instance on another node.</summary>
 /// <param name="Program">Path of rsync.</param>
-/// <param name="Folder">What is made equal; it is no home yet.</param>
+/// <param name="Folder">The destination, which is not a home yet.</param>
 internal sealed record HomeCopy(string Program, string Folder)
 {
-    /// <summary>The name under which the other node has the data.</summary>
+    /// <summary>Name of the stream and rsync module that serve the data.</summary>
     public const string Module = "home";
 
-    /// <summary>The name under which it says when each file was changed.</summary>
+    /// <summary>Name of the stream that lists the change time of each file.</summary>
     public const string Files = "home-files";
 
-    /// <summary>The name under which it says how much there is.</summary>
+    /// <summary>Name of the stream that reports the size of the home.</summary>
     public const string Size = "home-size";
 
     private static readonly TimeSpan Longest = TimeSpan.FromDays(20);
 
-    /// <summary>Bytes a second; 0 for no limit.</summary>
+    /// <summary>Bandwidth limit in bytes per second, or 0 for no limit.</summary>
     public long Limit { get; init; }
 
     /// <summary>
-    /// How long the source may be silent. With a timeout rsync says something at least every half of it, however long it looks for changes. One that is
-    /// silent hangs: it may have opened a file in whose place there is a named pipe by now, and waits for somebody to write.
+    /// How long the source may send nothing. Rsync sends a keep-alive at least every half of this time, even while it scans for
+    /// changes. A silent rsync is hung: for example, it opened a file that has been replaced by a named pipe and waits for a
+    /// writer.
     /// </summary>
     public TimeSpan Patience { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>Paths below the folder that something else brings, from / on.</summary>
+    /// <summary>Paths that are copied by other means, relative to the folder and with a leading slash.</summary>
     public IReadOnlyList<string> Without { get; init; } = [];
 
-    /// <summary>A file with all paths that are looked at, as patterns of rsync that end with a zero; null for everything.</summary>
+    /// <summary>A file of null-terminated rsync patterns for the only paths to copy, or null to copy everything.</summary>
     public string? Only { get; init; }
 
     /// <summary>Whether runs of zeros become holes.</summary>
@@ -40,11 +41,11 @@ internal sealed record HomeCopy(string Program, string Folder)
     public bool SetsTimes { get; init; } = true;
 
     /// <summary>
-    /// What is copied: everything as it is. Links are copied and never followed. Files are changed in place, since nobody uses them yet; so an
-    /// interrupted copy goes on where it was, and a large file that has changed a little costs little.
+    /// Builds the command for an exact copy. Links are copied and never followed. Files are updated in place, since they are not
+    /// in use yet, so an interrupted copy resumes and a small change to a large file is cheap.
     /// </summary>
-    /// <param name="up">Path of a pipe for what rsync says to the other node.</param>
-    /// <param name="down">Path of a pipe with what it hears from there.</param>
+    /// <param name="up">Path of the pipe from rsync to the source node.</param>
+    /// <param name="down">Path of the pipe from the source node to rsync.</param>
     public BoundedCommand Command(string up, string down) => new(
         [
             Program, "--archive", "--hard-links", "--acls", "--xattrs", "--numeric-ids", "--delete", "--inplace", "--no-whole-file", "--modify-window=-1",

@@ -12,8 +12,8 @@ using Pryvd.Model.Jobs;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Brings a copy of a home to this node, for a job that moves it here: while the instance runs, and once more when it has stopped. It may be begun
-/// again at any time and goes on with what is there.
+/// Copies a home to this node for a move job: while the instance runs, and once more after it has stopped. The work can be
+/// restarted at any time and resumes from the existing files.
 /// </summary>
 internal sealed class HomeMove(AgentParts parts)
 {
@@ -23,7 +23,7 @@ internal sealed class HomeMove(AgentParts parts)
     {
         var (job, self, instance) = (ask.Job, parts.Self, MoveJob.InstanceOf(ask.Job));
         var source = MoveJob.SourceOf(State, job) ?? throw new WorkException("the node that has the data left the cluster");
-        var held = State.Running.Assignments.Find(instance) ?? throw new WorkException($"there is no {instance} any more");
+        var held = State.Running.Assignments.Find(instance) ?? throw new WorkException($"{instance} no longer exists");
         ArrivedOwners.Require(held);
         if (MountedHome.Problem(self.Paths.Home(instance)) is { } mounted)
         {
@@ -52,7 +52,7 @@ internal sealed class HomeMove(AgentParts parts)
                 var entering = parts.Turns.EnterAsync(instance, StandbyRounds.Turn, cancel);
                 if (!entering.IsCompleted)
                 {
-                    progress.Say("waits until the standby here has been brought up to date, and goes on from that");
+                    progress.Say("waiting for the standby on this node to be updated; the copy then starts from it");
                 }
 
                 using var turn = await entering.ConfigureAwait(false);
@@ -70,7 +70,7 @@ internal sealed class HomeMove(AgentParts parts)
 
     private ClusterState State => parts.Session.Store.Read().State;
 
-    /// <summary>What the instance runs is there before it stops.</summary>
+    /// <summary>Fetches the instance's artifacts before the instance stops.</summary>
     private async Task PrepareAsync(Assignment instance, CancellationToken cancel)
     {
         foreach (var held in PartOrders.Of(instance).Where(part => part.Spec.Prepare.Count == 0))
@@ -81,7 +81,7 @@ internal sealed class HomeMove(AgentParts parts)
             }
             catch (ArtifactException failure)
             {
-                throw new WorkException($"what the instance runs cannot be had here: {failure.Message}");
+                throw new WorkException($"cannot fetch the instance's program or image on this node: {failure.Message}");
             }
         }
     }

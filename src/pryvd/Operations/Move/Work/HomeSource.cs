@@ -5,8 +5,8 @@ using Pryvd.Sessions;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>The node that has a home which is copied here, over the network.</summary>
-/// <param name="open">What that node is told, for what is wanted of it.</param>
+/// <summary>The remote node from which a home is copied.</summary>
+/// <param name="open">Creates the opening message for a stream name.</param>
 internal sealed class HomeSource(ClusterSession session, Node node, Func<string, StreamOpening> open) : IHomeSource
 {
     public string Name => node.Name;
@@ -21,11 +21,11 @@ internal sealed class HomeSource(ClusterSession session, Node node, Func<string,
             var sending = SendAsync(up, call.RequestStream, life.Token);
             var end = await StreamCopy.ReceiveAsync(call.ResponseStream, down, life.Token).ConfigureAwait(false);
 
-            // First: a program of this node that waits for more would keep the other stream open for ever.
+            // Close this first: a local process that waits for more data would keep the other stream open forever.
             await down.DisposeAsync().ConfigureAwait(false);
             await life.CancelAsync().ConfigureAwait(false);
             await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            return end is null ? Broken("the stream ended before its program did") : new SourceEnd(null, end);
+            return end is null ? Broken("the stream closed before its process exited") : new SourceEnd(null, end);
         }
         catch (RpcException lost)
         {
@@ -41,7 +41,7 @@ internal sealed class HomeSource(ClusterSession session, Node node, Func<string,
         }
         finally
         {
-            // Who reads it hears that nothing more comes.
+            // Signals the end of the data to the reader.
             await down.DisposeAsync().ConfigureAwait(false);
         }
     }

@@ -6,30 +6,30 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>The home of an instance for the node that it moves to.</summary>
+/// <summary>Serves the home of an instance to the node that the instance is moving to.</summary>
 internal static class HomeStream
 {
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(10);
 
-    /// <summary>The data itself.</summary>
+    /// <summary>Streams the data itself.</summary>
     public static readonly StreamKind Kind = new(HomeCopy.Module, (ask, cancel) => WhenStoppedAsync(ask, home => home.Data(Rsync.Find(ask.Parts.Self.Name), isLive: !MoveJob.IsLast(ask.Job)), cancel));
 
-    /// <summary>When each file was changed.</summary>
+    /// <summary>Lists the change time of each file.</summary>
     public static readonly StreamKind Files = new(HomeCopy.Files, (ask, cancel) => WhenStoppedAsync(ask, home => home.Files(), cancel));
 
     /// <summary>Digests of file contents, by which the target verifies its copy.</summary>
     public static readonly StreamKind Digests =
         new(ContentCheck.Stream, (ask, cancel) => WhenStoppedAsync(ask, home => home.Digests(GuardLauncher.OwnProgram), cancel));
 
-    /// <summary>How much room it takes on the disk.</summary>
+    /// <summary>Reports the disk usage of the home.</summary>
     public static readonly StreamKind Size = new(HomeCopy.Size, (ask, cancel) =>
     {
         _ = Rsync.Find(ask.Parts.Self.Name);
         return Task.Run(() => HomeOf(ask).Size(), cancel);
     });
 
-    /// <summary>The last copy is asked for while the instance stops, so that no time is lost.</summary>
+    /// <summary>To save time, the final copy is requested while the instance is still stopping.</summary>
     private static async Task<BoundedCommand> WhenStoppedAsync(StreamAsk ask, Func<OfferedHome, BoundedCommand> compose, CancellationToken cancel)
     {
         var home = HomeOf(ask);
@@ -44,7 +44,7 @@ internal static class HomeStream
     private static OfferedHome HomeOf(StreamAsk ask)
     {
         var self = ask.Parts.Self;
-        var instance = MoveJob.Moved(ask.State, ask.Job, self.Node, ask.Caller) ?? throw Errors.Conflict($"Job {ask.Job.Id} moves nothing from node {self.Name} to node {ask.Caller}.");
+        var instance = MoveJob.Moved(ask.State, ask.Job, self.Node, ask.Caller) ?? throw Errors.Conflict($"Job {ask.Job.Id} does not move an instance from node {self.Name} to node {ask.Caller}.");
         var home = self.Paths.Home(instance);
         return MountedHome.SourceProblem(home) is { } mounted ? throw Errors.Conflict($"{instance} stays on node {self.Name}: {mounted}.")
             : ask.State.Running.Assignments.Find(instance) is not { } held ? throw Errors.Conflict($"{instance} is not there any more.")

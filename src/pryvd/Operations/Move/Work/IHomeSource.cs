@@ -3,31 +3,33 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>The node that has the home which is copied here.</summary>
+/// <summary>The node from which a home is copied.</summary>
 internal interface IHomeSource
 {
     string Name { get; }
 
-    /// <summary>Joins two streams of this node with a program of the other one, until that ends.</summary>
-    /// <param name="what">The program's name, as <see cref="HomeCopy"/> has it.</param>
-    /// <param name="up">What the program reads.</param>
-    /// <param name="down">Gets what the program writes, and is closed at its end.</param>
-    /// <param name="cancel">Ends the program.</param>
+    /// <summary>Connects two local streams to a process on the source node until that process exits.</summary>
+    /// <param name="what">The stream name, as defined in <see cref="HomeCopy"/>.</param>
+    /// <param name="up">The process's input.</param>
+    /// <param name="down">Receives the process's output and is closed when the process exits.</param>
+    /// <param name="cancel">Stops the process.</param>
     Task<SourceEnd> JoinAsync(string what, Stream up, Stream down, CancellationToken cancel);
 }
 
-/// <summary>How a program of the other node ended.</summary>
-/// <param name="Lost">Why nobody knows; null when it ended, or was not needed any more.</param>
-/// <param name="Program">Null when it did not come to its own end.</param>
+/// <summary>The result of a process on the source node.</summary>
+/// <param name="Lost">The error that left the result unknown. Null if the process exited or was cancelled.</param>
+/// <param name="Program">The exit status, or null if the process did not exit by itself.</param>
 internal sealed record SourceEnd(RpcException? Lost, StreamEnd? Program)
 {
-    /// <summary>How often a program may fail before its failure counts.</summary>
+    /// <summary>Number of failed attempts after which the work fails.</summary>
     public const int MostFailures = 4;
 
-    /// <summary>Whether the connection broke, or the node is away. Else its program hung or could not be run.</summary>
+    /// <summary>
+    /// Whether the connection broke or the node is down, as opposed to a process that hung or could not be run.
+    /// </summary>
     public bool IsAway => Lost is { StatusCode: not StatusCode.Aborted } && !IsRefused;
 
-    /// <summary>Whether the node refused; else it helps to ask again later.</summary>
+    /// <summary>Whether the node rejected the request. Other failures are worth retrying.</summary>
     public bool IsRefused =>
         Lost?.StatusCode is StatusCode.FailedPrecondition or StatusCode.NotFound or StatusCode.Unimplemented or StatusCode.PermissionDenied or StatusCode.InvalidArgument;
 }

@@ -7,15 +7,15 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>The home of an instance, for another node that copies it: what this node runs for that.</summary>
+/// <summary>The commands that this node runs to serve the home of an instance to another node.</summary>
 /// <param name="Folder">The home.</param>
-/// <param name="Settings">Path of a file for what rsync has to know.</param>
+/// <param name="Settings">Path of the configuration file for rsync.</param>
 internal sealed record OfferedHome(string Folder, string Settings)
 {
     private const string Variable = HotSource.Variable;
     private const string ClockVariable = "PRYVD_HOME_CLOCK";
 
-    // The folder comes by the environment, so that no name can be read as a setting.
+    // The folder is passed in the environment, so that its name cannot be parsed as a setting.
     private const string ServerSettings = $"""
         use chroot = yes
         reverse lookup = no
@@ -30,8 +30,8 @@ internal sealed record OfferedHome(string Folder, string Settings)
 
         """;
 
-    // Files in memory show no time for what is written through a mapping, so each of them counts as changed. The list ends when the clock that marks
-    // files has moved on: a file that changes later has another time than any in the list.
+    // In-memory file systems do not update the change time for writes through a mapping, so all their files count as changed. The
+    // script exits only after the file system's clock has advanced, so a later change gets a time that is not in the list.
     private const string ListFiles = $$"""
         cd "${{Variable}}"
         case "$(stat -f -c %T .)" in tmpfs|ramfs) changed=$(date +%s%N) ;; *) changed=%C@ ;; esac
@@ -43,7 +43,8 @@ internal sealed record OfferedHome(string Folder, string Settings)
         exit $code
         """;
 
-    // The marker shows the time, so it changes with each look. Nothing is held for longer than somebody waits for it.
+    // The marker is left out because it serves as the clock and changes on every scan. A pause lasts only as long as the caller
+    // keeps the stream open.
     private const string ListEntries = $$"""
         cd "${{Variable}}"
         case "$(stat -f -c %T .)" in tmpfs|ramfs) changed=$(date +%s%N) ;; *) changed=%C@ ;; esac
@@ -54,36 +55,41 @@ internal sealed record OfferedHome(string Folder, string Settings)
         for wait in $(seq 300); do [ "$(now)" = "$listed" ] || break; sleep 0.01; done
         """;
 
-    /// <summary>The name under which the other node says of each file and folder when it was changed.</summary>
+    /// <summary>Name of the stream that lists the change time of each file and folder.</summary>
     public const string Entries = "standby-entries";
 
-    /// <summary>The same while the instance stands still, for as long as the stream is open.</summary>
+    /// <summary>Like <see cref="Entries"/>, but the instance is paused for as long as the stream is open.</summary>
     public const string Held = "standby-held";
 
-    /// <summary>Begins the last record of such a list; it ends with the exit code.</summary>
+    /// <summary>Prefix of the last record of an entry list. The exit code follows it.</summary>
     public const string EndOfEntries = "end";
 
     private static readonly TimeSpan Longest = TimeSpan.FromDays(20);
 
-    /// <summary>Several homes may leave at the same time, and share the file.</summary>
+    /// <summary>Several homes may be copied at the same time, and they share the configuration file.</summary>
     private static readonly Lock _settings = new();
 
-    /// <summary>A file that nobody else changes, on the same disk: it shows the time that changed files get.</summary>
+    /// <summary>
+    /// A file on the same disk that nothing else changes. Touching it shows the timestamp that changed files currently get.
+    /// </summary>
     public string Clock { get; init; } = $"{Folder}/{HomeMarker.FileName}";
 
-    /// <summary>How much room it takes on the disk.</summary>
-    /// <exception cref="IOException">It cannot be read.</exception>
+    /// <summary>Reports the disk usage of the home.</summary>
+    /// <exception cref="IOException">The home cannot be read.</exception>
     public BoundedCommand Size() => CommandOf("/bin/echo", WholeFolder.Size(Folder).ToString(CultureInfo.InvariantCulture));
 
-    /// <summary>Inode, time of change and name of each file. No program can set that time, whatever it does with the others.</summary>
+    /// <summary>
+    /// Lists the inode, change time (ctime) and name of each file. Unlike the other timestamps, the ctime cannot be set by a
+    /// program.
+    /// </summary>
     public BoundedCommand Files() => CommandOf("/bin/sh", "-c", ListFiles);
 
-    /// <summary>The same of everything in the home, sorted.</summary>
-    /// <param name="isHeld">Whether the instance stands still. The program then lasts as long as its input.</param>
+    /// <summary>Like <see cref="Files"/>, but lists every kind of entry, sorted.</summary>
+    /// <param name="isHeld">Whether the instance is paused. The command then runs until its input is closed.</param>
     public BoundedCommand AllEntries(bool isHeld) => CommandOf("/bin/sh", "-c", ListEntries, "sh", isHeld ? "held" : "");
 
-    /// <summary>Says which blocks of large files have changed.</summary>
-    /// <param name="program">That of this daemon, as a command.</param>
+    /// <summary>Reports which blocks of large files have changed.</summary>
+    /// <param name="program">The command that runs this daemon's executable.</param>
     public BoundedCommand Blocks(IReadOnlyList<string> program) => OwnCommand([.. program, HotSource.Verb]);
 
     /// <summary>Serves <see cref="FileDigests"/>.</summary>
@@ -96,15 +102,17 @@ internal sealed record OfferedHome(string Folder, string Settings)
         return plain with { Environment = plain.Environment.Concat(GuardLauncher.OwnEnvironment).ToDictionary(StringComparer.Ordinal) };
     }
 
-    /// <summary>Rsync as a server that has one folder to read, and is locked into it. Its client is told nothing else of this machine.</summary>
-    /// <param name="rsync">Path of the program.</param>
+    /// <summary>
+    /// Runs rsync as a read-only server, chrooted to the home. The client learns nothing else about this machine.
+    /// </summary>
+    /// <param name="rsync">Path of the executable.</param>
     /// <param name="isLive">Whether files may change while they are copied.</param>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public BoundedCommand Data(string rsync, bool isLive)
     {
         if (isLive)
         {
-            // A program that writes to a mapped file changes its time only once until the page has been flushed.
+            // Writes to a mapped file update its timestamp only once until the page is flushed.
             DurableFile.FlushAll(Folder);
         }
 

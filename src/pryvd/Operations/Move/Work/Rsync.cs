@@ -4,7 +4,7 @@ using Pryvd.Agent.Runner;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>The program that copies homes.</summary>
+/// <summary>Locates rsync, which is used to copy homes.</summary>
 internal static partial class Rsync
 {
     public const string SearchPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -14,7 +14,7 @@ internal static partial class Rsync
     /// <summary>By path and modification time of the program, so an upgrade or downgrade of the package is noticed.</summary>
     private static readonly ConcurrentDictionary<string, (DateTime Modified, bool IsSafe)> _known = new(StringComparer.Ordinal);
 
-    /// <exception cref="IOException">It is not installed.</exception>
+    /// <exception cref="IOException">Rsync is not installed.</exception>
     public static string Find(string node) => SearchPath.Split(':').Select(folder => $"{folder}/rsync").FirstOrDefault(File.Exists)
         ?? throw new IOException($"rsync, which copies the data, is missing on node {node}; install its package there (apt install rsync)");
 

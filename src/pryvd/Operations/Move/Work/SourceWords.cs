@@ -5,7 +5,7 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>What the other node says of a home, however often the network breaks.</summary>
+/// <summary>Reads information about a home from the source node, retrying after network failures.</summary>
 internal sealed class SourceWords(IHomeSource source, CopyProgress? progress)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
@@ -15,12 +15,11 @@ internal sealed class SourceWords(IHomeSource source, CopyProgress? progress)
     /// <summary>How long callers without a limit of their own retry a lost connection.</summary>
     public TimeSpan MaxWait { get; init; } = Timeout.InfiniteTimeSpan;
 
-    /// <param name="what">The name of the program that says it.</param>
-    /// <param name="open">Opens where it is written; once more for each time that the network breaks.</param>
-    /// <param name="patience">For how long a lost connection is tried again.</param>
-    /// <param name="cancel">Gives up.</param>
-    /// <returns>How the program ended.</returns>
-    /// <exception cref="WorkException">The node refuses, its program fails again and again, or it is away for too long.</exception>
+    /// <param name="open">Opens the destination of the output. It is called again for each retry.</param>
+    /// <param name="patience">How long to retry after a lost connection.</param>
+    /// <returns>The exit status of the remote process.</returns>
+    /// <exception cref="WorkException">The node rejects the request, its process fails repeatedly, or it is unreachable for too
+    /// long.</exception>
     public async Task<StreamEnd> ReadAsync(string what, Func<Stream> open, TimeSpan patience, CancellationToken cancel) =>
         await AskAsync(what, () => Stream.Null, open, patience, cancel)
         ?? throw new WorkException($"the version of pryvd on {Name} does not know the stream '{what}'");
@@ -45,7 +44,7 @@ internal sealed class SourceWords(IHomeSource source, CopyProgress? progress)
                 return null;
             }
 
-            var why = end.Lost is { } lost ? LostCall.Reason(lost) : $"{Name} does not say why";
+            var why = end.Lost is { } lost ? LostCall.Reason(lost) : $"{Name} gave no reason";
             lostAt = lostAt == 0 ? Stopwatch.GetTimestamp() : lostAt;
             failures += end.IsAway ? 0 : 1;
             if (end.IsRefused || failures == SourceEnd.MostFailures || (patience != Timeout.InfiniteTimeSpan && Stopwatch.GetElapsedTime(lostAt) > patience))
@@ -53,7 +52,7 @@ internal sealed class SourceWords(IHomeSource source, CopyProgress? progress)
                 throw new WorkException(why);
             }
 
-            progress?.Say($"waits for {Name}: {why}");
+            progress?.Say($"waiting for {Name}: {why}");
         }
     }
 }

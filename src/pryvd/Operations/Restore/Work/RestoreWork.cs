@@ -7,7 +7,7 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>What this node does to bring an instance back to a backup (S5): fetches it beside the home, and exchanges both.</summary>
+/// <summary>This node's part of a restore (S5): fetches the backup next to the home and swaps the two.</summary>
 internal sealed class RestoreWork(AgentParts parts, BackupPrograms programs)
 {
     private readonly FormerUsers _former = FormerUsers.Of(parts);
@@ -32,11 +32,13 @@ internal sealed class RestoreWork(AgentParts parts, BackupPrograms programs)
             _ => await programs.RunAsync(ask, _ => Task.FromResult(order), cancel),
         };
         var problem = await CheckAsync(held, folder, cancel).ConfigureAwait(false)
-            ?? (ask.Job.Kind != RestoreJob.Verification.Name && _former.Check(held, HomeMarker.Read(folder)).Problem is { Length: > 0 } people ? $"{people}. Take a newer backup, or get its files with --to FOLDER" : "");
+            ?? (ask.Job.Kind != RestoreJob.Verification.Name && _former.Check(held, HomeMarker.Read(folder)).Problem is { Length: > 0 } people ? $"{people}. Choose a newer backup, or get its files with --to FOLDER" : "");
         return problem.Length > 0 ? throw new WorkException($"{said}; {problem}") : said;
     }
 
-    /// <summary>Whether a backup is this instance's, and its component can use it.</summary>
+    /// <summary>
+    /// Checks that the backup belongs to this instance and that its component can use it. Returns an error or null.
+    /// </summary>
     private async Task<string?> CheckAsync(Assignment held, string folder, CancellationToken cancel)
     {
         if (HomeMarker.Read(folder) is not { } marker || !InstanceId.TryParse(marker.Instance, out var owner) || owner.First != held.Instance.First)
@@ -44,10 +46,10 @@ internal sealed class RestoreWork(AgentParts parts, BackupPrograms programs)
             return $"it is not the data of {held.Instance.First}";
         }
 
-        // It may have been saved on another node.
+        // The backup may have been taken on another node, with other owner ids.
         await Task.Run(() => ArrivedOwners.Settle(folder, held), cancel).ConfigureAwait(false);
 
-        // In its container the hook could not see the folder.
+        // A hook that runs in a container cannot see this folder.
         var checking = PartOrders.OfHook(held, HookNames.CheckRestore);
         if (!held.Spec.Hooks.ContainsKey(HookNames.CheckRestore) || checking.Spec.Image is not null)
         {
@@ -63,16 +65,16 @@ internal sealed class RestoreWork(AgentParts parts, BackupPrograms programs)
     {
         var homes = new RestoredHomes(parts.Self.Paths, parts.Session.ClusterId);
         var words = ask.Work.Command.Split(' ');
-        var held = (InstanceId.TryParse(words[^1], out var instance) ? parts.Session.Store.Read().State.Running.Assignments.Find(instance) : null) ?? throw new WorkException($"{words[^1]} is not here any more");
+        var held = (InstanceId.TryParse(words[^1], out var instance) ? parts.Session.Store.Read().State.Running.Assignments.Find(instance) : null) ?? throw new WorkException($"{words[^1]} is no longer on this node");
         switch (words[0])
         {
             case RestoreJob.Back:
-                return homes.TakeBack(held, ask.Job.Id, parts.Session.Time.Now) is { } aside ? $"What it had meanwhile is kept for a day in {Path.GetRelativePath(parts.Self.Paths.Data, aside)} on {parts.Self.Name}" : "";
+                return homes.TakeBack(held, ask.Job.Id, parts.Session.Time.Now) is { } aside ? $"The data it had in the meantime is kept for a day in {Path.GetRelativePath(parts.Self.Paths.Data, aside)} on {parts.Self.Name}" : "";
             case RestoreJob.Empty:
                 homes.Empty(held, ask.Job.Id, parts.Session.Time.Now);
                 break;
             default:
-                // What is there now may come back.
+                // Update the current home first, because a rollback may bring it back.
                 _former.TrySettle(held.Instance);
                 homes.Put(held, ask.Job.Id, parts.Session.Time.Now);
                 return !held.Spec.Hooks.ContainsKey(HookNames.Delete) && _former.In(held.Instance) is { Count: > 0 } former ? FormerUsers.Undeleted(held, former)

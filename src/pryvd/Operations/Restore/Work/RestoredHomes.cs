@@ -6,13 +6,15 @@ using Pryvd.Model.Copies;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Gives an instance that does not run the data of a backup, which lies beside its home, and takes that back. Both can be repeated after a crash at any point.</summary>
+/// <summary>
+/// Replaces the home of a stopped instance with restored data that lies next to it, and rolls that back. Both operations can be
+/// repeated after a crash at any point.
+/// </summary>
 internal sealed class RestoredHomes(AgentPaths paths, string clusterId)
 {
-    /// <param name="held">The instance.</param>
-    /// <param name="job">The job that brought the data.</param>
-    /// <param name="now">The cluster's time.</param>
-    /// <exception cref="IOException">The disk refused, or the data is not there.</exception>
+    /// <param name="job">The job that fetched the data.</param>
+    /// <param name="now">The cluster time.</param>
+    /// <exception cref="IOException">A disk operation failed, or the data is missing.</exception>
     public void Put(Assignment held, long job, DateTimeOffset now) => Exchange(held, job, now, isEmpty: false);
 
     private void Exchange(Assignment held, long job, DateTimeOffset now, bool isEmpty)
@@ -32,10 +34,10 @@ internal sealed class RestoredHomes(AgentPaths paths, string clusterId)
             return;
         }
 
-        // It was saved while writes were held, and may be started much later.
+        // The backup was taken while writes were frozen, so it needs a thaw, even if the instance starts much later.
         new HeldNotes(paths).Write(held.Instance);
 
-        // From its own marker on the copy is this instance's data, and nothing older. An empty one has nobody who left.
+        // A new marker makes the copy this instance's current data. An empty home contains no removed users.
         (isEmpty ? HomeMarker.Of(clusterId, held, now) : HomeMarker.OfReturned(clusterId, held, now, HomeMarker.Read(restored))).Write(restored);
         DurableFile.FlushAll(restored);
         if (Directory.Exists(home))
@@ -49,8 +51,8 @@ internal sealed class RestoredHomes(AgentPaths paths, string clusterId)
         CopyStore.Rename(restored, home);
     }
 
-    /// <summary>A copy that follows begins anew. What it had is kept as after <see cref="Put"/>.</summary>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Gives a follower an empty home. Its previous data is retained as after <see cref="Put"/>.</summary>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public void Empty(Assignment held, long job, DateTimeOffset now)
     {
         var (_, restored, former) = Folders(held, job);
@@ -63,9 +65,12 @@ internal sealed class RestoredHomes(AgentPaths paths, string clusterId)
         UserAccount.Give(paths.Home(held.Instance), held.Spec);
     }
 
-    /// <summary>What was there before is the home again. The instance has run with the data of the backup, and people may have written to it, so that is kept for a while.</summary>
-    /// <returns>Where it is; null when it never took the place of the home.</returns>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>
+    /// Makes the previous data the home again. The restored data is retained for a while, because the instance ran on it and
+    /// users may have written to it.
+    /// </summary>
+    /// <returns>The folder with the restored data, or null if that data never replaced the home.</returns>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public string? TakeBack(Assignment held, long job, DateTimeOffset now)
     {
         var (home, restored, former) = Folders(held, job);

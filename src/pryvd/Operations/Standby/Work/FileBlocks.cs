@@ -5,17 +5,19 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Compares large files by the hashes of their blocks. All processors work on a file, because an instance may stand still meanwhile.</summary>
+/// <summary>
+/// Compares large files by the hashes of their blocks. A file is processed on all CPUs, because the instance may be paused in the
+/// meantime.
+/// </summary>
 internal static class FileBlocks
 {
-    /// <summary>As much as databases write at once.</summary>
+    /// <summary>The page size that databases typically write.</summary>
     private const int BlockBytes = 8 << 10;
 
     private const int PieceBytes = 1 << 20;
 
-    /// <summary>The hash of each block.</summary>
-    /// <param name="file">Nobody writes to it.</param>
-    /// <param name="cancel">Gives up.</param>
+    /// <summary>Returns the hash of each block.</summary>
+    /// <param name="file">A file that is not being written to.</param>
     public static ulong[] Of(SafeFileHandle file, CancellationToken cancel)
     {
         var length = RandomAccess.GetLength(file);
@@ -30,12 +32,12 @@ internal static class FileBlocks
         return hashes;
     }
 
-    /// <param name="file">What is written to it meanwhile differs the next time.</param>
-    /// <param name="length">Of the file.</param>
-    /// <param name="known">Hashes of another one.</param>
-    /// <param name="changed">Gets what differs, and where that begins; from several threads. What lies behind the end of the other one and is zero does not differ.</param>
-    /// <param name="cancel">Gives up.</param>
-    /// <returns>The hashes of this one, which the other one has when it has got what differs.</returns>
+    /// <summary>Finds the blocks that differ from another file.</summary>
+    /// <param name="file">The file to read. Concurrent writes show up in the next comparison.</param>
+    /// <param name="known">The block hashes of the other file.</param>
+    /// <param name="changed">Receives the offset and content of each differing range, from several threads. Zero blocks beyond
+    /// the end of the other file do not count as different.</param>
+    /// <returns>The hashes of this file, which the other file has too once the differences are applied.</returns>
     public static ulong[] Compare(SafeFileHandle file, long length, ulong[] known, Action<long, ReadOnlyMemory<byte>> changed, CancellationToken cancel)
     {
         var hashes = new ulong[(length + BlockBytes - 1) / BlockBytes];
@@ -52,7 +54,14 @@ internal static class FileBlocks
                     changed(at + from, piece[from..offset]);
                 }
 
-                from = isSame ? -1 : from < 0 ? offset : from;
+                if (isSame)
+                {
+                    from = -1;
+                }
+                else if (from < 0)
+                {
+                    from = offset;
+                }
             }
 
             if (from >= 0)
@@ -63,8 +72,8 @@ internal static class FileBlocks
         return hashes;
     }
 
-    /// <summary>Writes blocks that another file has, and leaves holes where there are only zeros.</summary>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Writes blocks from another file, and punches holes for blocks that are all zeros.</summary>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public static void Write(SafeFileHandle file, ReadOnlySpan<byte> blocks, long at)
     {
         for (var offset = 0; offset < blocks.Length; offset += BlockBytes)

@@ -4,21 +4,21 @@ using System.Text;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>A home on another node whose programs stand still, and all files that it has.</summary>
+/// <summary>A home on another node whose processes are paused, together with its file list.</summary>
 internal sealed class HeldHome(string node, Pipe up, Task<SourceEnd> joined)
 {
     private const int BufferBytes = 256 << 10;
 
-    /// <summary>Of the last record: its word, a space, an exit code and a zero.</summary>
+    /// <summary>Maximum length of the last record: its prefix, a space, an exit code and a null byte.</summary>
     private const int MostEnd = 8;
 
     private static readonly byte[] EndWord = Encoding.ASCII.GetBytes($"{OfferedHome.EndOfEntries} ");
 
-    /// <summary>Returns when nothing moves any more and the list is complete.</summary>
+    /// <summary>Pauses the processes and returns once the file list is complete.</summary>
     /// <param name="source">The node that has the home.</param>
-    /// <param name="file">Where the list comes to.</param>
-    /// <param name="cancel">Lets them go.</param>
-    /// <exception cref="WorkException">They cannot be held, or not be looked at.</exception>
+    /// <param name="file">The path to write the list to.</param>
+    /// <param name="cancel">Resumes the processes.</param>
+    /// <exception cref="WorkException">The processes cannot be paused, or the files cannot be listed.</exception>
     public static async Task<HeldHome> BeginAsync(IHomeSource source, string file, CancellationToken cancel)
     {
         var (up, down) = (new Pipe(), new Pipe());
@@ -37,9 +37,9 @@ internal sealed class HeldHome(string node, Pipe up, Task<SourceEnd> joined)
         }
     }
 
-    /// <summary>Lets them go.</summary>
-    /// <returns>For how many milliseconds they stood still.</returns>
-    /// <exception cref="WorkException">They did not stand still all the time.</exception>
+    /// <summary>Resumes the processes.</summary>
+    /// <returns>The length of the pause in milliseconds.</returns>
+    /// <exception cref="WorkException">The processes did not stay paused for the whole time.</exception>
     public async Task<int> EndAsync()
     {
         await up.Writer.CompleteAsync().ConfigureAwait(false);
@@ -47,18 +47,19 @@ internal sealed class HeldHome(string node, Pipe up, Task<SourceEnd> joined)
         return end.Program is { ExitCode: 0 } program && int.TryParse(program.LastWords, CultureInfo.InvariantCulture, out var ms) ? ms : throw new WorkException(WhyNot(end));
     }
 
-    /// <summary>The same after a failure, which says more than this end.</summary>
+    /// <summary>
+    /// Resumes the processes after a failure. Errors are ignored, because the original failure is more informative.
+    /// </summary>
     public async Task AbandonAsync()
     {
         await up.Writer.CompleteAsync().ConfigureAwait(false);
         await ((Task)joined).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Takes the last record off a list.</summary>
-    /// <param name="file">The list.</param>
-    /// <param name="node">Who sent it.</param>
-    /// <param name="isLive">Whether files may have vanished while it was made.</param>
-    /// <exception cref="WorkException">It is not complete.</exception>
+    /// <summary>Checks the last record of a file list and removes it.</summary>
+    /// <param name="node">The node that sent the list.</param>
+    /// <param name="isLive">Whether files may have vanished while the list was created.</param>
+    /// <exception cref="WorkException">The list is incomplete.</exception>
     public static void RequireEnd(string file, string node, bool isLive)
     {
         using var list = File.Open(file, FileMode.Open);
@@ -80,7 +81,10 @@ internal sealed class HeldHome(string node, Pipe up, Task<SourceEnd> joined)
         }
     }
 
-    /// <summary>Where the last record begins, and the exit code in it; null while there is none. No name can look so, because each record ends with a zero.</summary>
+    /// <summary>
+    /// Returns the offset and exit code of the last record, or null if it has not arrived yet. No file name can be mistaken for
+    /// it, because every record ends with a null byte.
+    /// </summary>
     private static (long At, int Code)? EndOf(FileStream list)
     {
         var (length, buffer) = (list.Length, new byte[MostEnd + 1]);
@@ -93,5 +97,13 @@ internal sealed class HeldHome(string node, Pipe up, Task<SourceEnd> joined)
             : (from + at, int.Parse(tail[(at + EndWord.Length)..^1], CultureInfo.InvariantCulture));
     }
 
-    private string WhyNot(SourceEnd end) => end.Lost is { } lost ? Rpc.LostCall.Reason(lost) : end.Program is { LastWords.Length: > 0 } program ? program.LastWords : $"node {node} does not say why";
+    private string WhyNot(SourceEnd end)
+    {
+        if (end.Lost is { } lost)
+        {
+            return Rpc.LostCall.Reason(lost);
+        }
+
+        return end.Program is { LastWords.Length: > 0 } program ? program.LastWords : $"node {node} gave no reason";
+    }
 }

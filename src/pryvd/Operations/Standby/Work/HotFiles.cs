@@ -9,26 +9,34 @@ using Pryvd.Backup.Moments;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Large files that change all the time, as databases have them. Rsync reads such a file whole on one node and then on the other, which takes longer than an instance may stand still. So the hashes
-/// of the copy go to the source, which reads each file once and sends the blocks that differ: while the instance runs, until little is left, and when it stands still. Rsync then finds these files equal.
+/// Synchronizes large files that change constantly, such as database files. Rsync reads such a file completely on one node and
+/// then on the other, which takes longer than an instance may be paused. Instead, the copy's block hashes are sent to the source,
+/// which reads each file once and sends the blocks that differ. This runs while the instance is live until little is left, and
+/// again during the pause. Rsync then finds these files unchanged.
 /// </summary>
 internal sealed class HotFiles : IAsyncDisposable
 {
-    /// <summary>The name under which the other node has <see cref="HotSource"/>.</summary>
+    /// <summary>Name of the stream that runs <see cref="HotSource"/> on the other node.</summary>
     public const string Name = "standby-blocks";
 
-    /// <summary>Of one file.</summary>
+    /// <summary>Minimum size of a file that is synchronized this way.</summary>
     public const long Large = 16 << 20;
 
-    /// <summary>Less than so many large files are no trouble for rsync.</summary>
+    /// <summary>Rsync is fast enough if the large files total less than this multiple of the minimum size.</summary>
     private const int Worthwhile = 8;
 
-    /// <summary>Times to catch up while the instance runs, until one takes no longer than <see cref="Short"/>.</summary>
+    /// <summary>
+    /// Maximum number of catch-up passes while the instance runs. Passes are repeated until one takes no longer than
+    /// <see cref="Short"/>.
+    /// </summary>
     private const int MostTimes = 4;
 
     private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Of a block: the file's number, where the block begins, and its length. Without a length the place is that of the file, and its time follows.</summary>
+    /// <summary>
+    /// A block header holds the file's number, the offset and the length. If the length is zero, the offset is the file's length,
+    /// and the modification time follows.
+    /// </summary>
     private const int HeadBytes = 16;
 
     private readonly Pipe _up = new();
@@ -46,16 +54,15 @@ internal sealed class HotFiles : IAsyncDisposable
         _joined = JoinAsync(source);
     }
 
-    /// <summary>Whether so much of a copy changes in large files that rsync would take too long.</summary>
+    /// <summary>Whether the large changed files of a copy are so big that rsync would take too long.</summary>
     public static bool AreIn(string tree, IEnumerable<string> names, long large) => Find(tree, names, large).Bytes >= Worthwhile * large;
 
-    /// <summary>Returns when the source knows what is here.</summary>
+    /// <summary>Sends the block hashes to the source and catches up.</summary>
     /// <param name="source">The node that has the home.</param>
-    /// <param name="tree">Its copy here.</param>
-    /// <param name="names">Of files that have changed lately, with a character for each byte.</param>
-    /// <param name="large">Smaller ones are left to rsync.</param>
-    /// <param name="cancel">Gives up.</param>
-    /// <returns>Null where that is not worth it, or not possible: rsync then copies all.</returns>
+    /// <param name="tree">The local copy of the home.</param>
+    /// <param name="names">Recently changed files, encoded with one character per byte.</param>
+    /// <param name="large">Smaller files are left to rsync.</param>
+    /// <returns>Null if this is not worthwhile or not possible. Rsync then copies everything.</returns>
     public static async Task<HotFiles?> BeginAsync(IHomeSource source, string tree, IEnumerable<string> names, long large, CancellationToken cancel)
     {
         var (hot, bytes) = Find(tree, names, large);
@@ -83,7 +90,7 @@ internal sealed class HotFiles : IAsyncDisposable
         }
     }
 
-    /// <summary>Nobody waits for a source that reads no more.</summary>
+    /// <summary>Closes the pipe when the source exits, so that writers do not block.</summary>
     private async Task<SourceEnd> JoinAsync(IHomeSource source)
     {
         var read = _up.Reader.AsStream();
@@ -104,9 +111,8 @@ internal sealed class HotFiles : IAsyncDisposable
         }
     }
 
-    /// <summary>Makes files equal to those of the source, as far as nobody writes to them.</summary>
-    /// <param name="changed">All that have changed, by name.</param>
-    /// <param name="cancel">Gives up.</param>
+    /// <summary>Synchronizes the files with the source. Concurrent writes there may be missed.</summary>
+    /// <param name="changed">The names of all changed files.</param>
     public async Task UpdateAsync(IReadOnlySet<string> changed, CancellationToken cancel)
     {
         var numbers = Enumerable.Range(0, _names.Count).Where(number => changed.Contains(_names[number])).ToArray();
@@ -136,7 +142,7 @@ internal sealed class HotFiles : IAsyncDisposable
         }
         catch (IOException)
         {
-            // Each file that is not complete has a time that its original does not have, so rsync reads it.
+            // An incomplete file has a different timestamp than its original, so rsync copies it.
         }
         finally
         {
@@ -175,7 +181,7 @@ internal sealed class HotFiles : IAsyncDisposable
         using var root = DiskFolder.Open(_tree);
         foreach (var name in _names)
         {
-            using var file = HotSource.Open(root, name.Split('/')) ?? throw new IOException($"{name} is gone.");
+            using var file = HotSource.Open(root, name.Split('/')) ?? throw new IOException($"{name} no longer exists.");
             var hashes = await Task.Run(() => FileBlocks.Of(file, cancel), cancel).ConfigureAwait(false);
             var path = Encoding.Latin1.GetBytes(name);
             await _to.WriteAsync((byte[])[.. BitConverter.GetBytes(path.Length), .. path, .. BitConverter.GetBytes(hashes.Length)], cancel).ConfigureAwait(false);
@@ -193,10 +199,9 @@ internal sealed class HotFiles : IAsyncDisposable
         return BinaryPrimitives.ReadInt32LittleEndian(buffer);
     }
 
-    /// <param name="file">Null when there is none any more.</param>
-    /// <param name="at">Where the block begins; the length of the file when the block has none.</param>
-    /// <param name="length">Of the block.</param>
-    /// <param name="cancel">Gives up.</param>
+    /// <param name="file">Null if the file no longer exists.</param>
+    /// <param name="at">The offset of the block, or the length of the file if the block length is zero.</param>
+    /// <param name="length">The length of the block.</param>
     private async Task TakeAsync(SafeFileHandle? file, long at, int length, CancellationToken cancel)
     {
         const long nanosPerSecond = 1_000_000_000;
@@ -213,7 +218,7 @@ internal sealed class HotFiles : IAsyncDisposable
             return;
         }
 
-        // Each change of the length takes rights of the file away, and rsync gives them back only to files that have changed.
+        // Setting the length clears the file's special permissions, and rsync restores them only for files that have changed.
         if (RandomAccess.GetLength(file) != at)
         {
             RandomAccess.SetLength(file, at);

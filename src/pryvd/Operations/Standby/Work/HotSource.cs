@@ -5,32 +5,32 @@ using Pryvd.Backup.Moments;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The other end of <see cref="HotFiles"/>, a program on the node that has the home. It reads the hashes of the copies, and each time that it is asked for some of them, it sends the blocks that
-/// differ.
+/// The counterpart of <see cref="HotFiles"/>, run as a process on the node that has the home. It reads the block hashes of the
+/// copies and then, on each request, sends the blocks that differ.
 /// </summary>
-/// <param name="home">What is read. No link leads out of it.</param>
-/// <param name="from">What the other node says.</param>
-/// <param name="to">What it hears.</param>
+/// <param name="home">The folder to read. Links that lead outside it are not followed.</param>
+/// <param name="from">Input from the other node.</param>
+/// <param name="to">Output to the other node.</param>
 internal sealed class HotSource(string home, Stream from, Stream to)
 {
-    /// <summary>Of the hidden command.</summary>
+    /// <summary>Name of the hidden command.</summary>
     public const string Verb = "changed-blocks";
 
-    /// <summary>The variable with the home, so that its name is read as nothing else.</summary>
+    /// <summary>The home is passed in this variable, so that its name cannot be parsed as an option.</summary>
     public const string Variable = "PRYVD_HOME_TO_READ";
 
-    /// <summary>In the place of a file's number: no more comes.</summary>
+    /// <summary>Sent instead of a file number to mark the end.</summary>
     public const int End = -1;
 
     private const int BufferBytes = 1 << 20;
     private const int MostPath = 4_096;
 
-    /// <summary>Of a file of 2 TiB.</summary>
+    /// <summary>Enough for a file of 2 TiB.</summary>
     private const int MostHashes = 1 << 28;
 
     private readonly Lock _gate = new();
 
-    /// <exception cref="IOException">The other end is gone.</exception>
+    /// <exception cref="IOException">The other end has disconnected.</exception>
     public void Run(CancellationToken cancel)
     {
         using var reader = new BinaryReader(new BufferedStream(from, BufferBytes));
@@ -52,7 +52,7 @@ internal sealed class HotSource(string home, Stream from, Stream to)
         }
     }
 
-    /// <summary>Until the other node needs no more.</summary>
+    /// <summary>Reads requests until the other node closes the stream.</summary>
     private static IEnumerable<List<int>> Asked(BinaryReader reader)
     {
         while (true)
@@ -71,7 +71,7 @@ internal sealed class HotSource(string home, Stream from, Stream to)
         }
     }
 
-    private static int Within(int length, int most) => length >= 0 && length <= most ? length : throw new InvalidDataException($"{length} is more than the {most} that are possible.");
+    private static int Within(int length, int most) => length >= 0 && length <= most ? length : throw new InvalidDataException($"{length} exceeds the maximum of {most}.");
 
     private static ulong[] HashesFrom(BinaryReader reader)
     {
@@ -84,8 +84,8 @@ internal sealed class HotSource(string home, Stream from, Stream to)
         return hashes;
     }
 
-    /// <summary>Of what is no file of one name any more nothing is sent, and rsync copies it.</summary>
-    /// <returns>The hashes of the copy as it is then.</returns>
+    /// <summary>Sends nothing if the path is no longer a regular file with a single link. Rsync then copies it.</summary>
+    /// <returns>The hashes that the copy has afterwards.</returns>
     private ulong[] Send(BinaryWriter writer, DiskFolder root, int number, (string Path, ulong[] Known) copy, CancellationToken cancel)
     {
         using var file = Open(root, copy.Path.Split('/'));
@@ -105,7 +105,7 @@ internal sealed class HotSource(string home, Stream from, Stream to)
             }
         }, cancel);
 
-        // The file is complete: its length and time.
+        // The final record of a file holds its length and modification time.
         writer.Write(number);
         writer.Write(seen.Length);
         writer.Write(0);
@@ -113,11 +113,10 @@ internal sealed class HotSource(string home, Stream from, Stream to)
         return hashes;
     }
 
-    /// <summary>Opens a file by the names from a folder down. Neither a link nor '..' leads out of that.</summary>
-    /// <param name="folder">Where the names begin.</param>
-    /// <param name="names">Of folders, and of the file.</param>
-    /// <param name="isWritten">Whether it shall be written to, too.</param>
-    /// <returns>Null when there is none.</returns>
+    /// <summary>Opens a file below a folder. Neither a link nor '..' can lead outside the folder.</summary>
+    /// <param name="names">The path segments, ending with the file name.</param>
+    /// <param name="isWritten">Whether to open the file for writing as well.</param>
+    /// <returns>Null if there is no such file.</returns>
     public static SafeFileHandle? Open(DiskFolder folder, ReadOnlySpan<string> names, bool isWritten = false)
     {
         if (names[0] is "" or "." or "..")
@@ -127,7 +126,12 @@ internal sealed class HotSource(string home, Stream from, Stream to)
 
         if (names.Length == 1)
         {
-            return folder.Look(names[0]) is not { IsFile: true } ? null : isWritten ? folder.Write(names[0], isNew: false) : folder.Read(names[0]);
+            if (folder.Look(names[0]) is not { IsFile: true })
+            {
+                return null;
+            }
+
+            return isWritten ? folder.Write(names[0], isNew: false) : folder.Read(names[0]);
         }
 
         using var inner = folder.Enter(names[0]);

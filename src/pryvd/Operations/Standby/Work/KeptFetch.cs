@@ -6,13 +6,16 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Brings the copy of an instance from before an update beside its home: from the node that keeps its standby, or from this one where the instance came after that update.</summary>
+/// <summary>
+/// Fetches the pre-update copy of an instance into a folder next to its home. The copy comes from the standby node, or from this
+/// node if the instance moved here after the update.
+/// </summary>
 internal sealed class KeptFetch(AgentParts parts)
 {
-    /// <summary>In front of the names under which moves have the same.</summary>
+    /// <summary>Prefix for the stream names that moves use.</summary>
     private const string Prefix = "kept-";
 
-    /// <summary>What the node with the standby gives for that.</summary>
+    /// <summary>The streams that the standby node serves for this.</summary>
     public static readonly IReadOnlyList<StreamKind> Streams = CopyFetch.StreamsOf(Prefix, CopyOf);
 
     /// <returns>Where the data came from, for the message of the job.</returns>
@@ -36,7 +39,7 @@ internal sealed class KeptFetch(AgentParts parts)
         var self = ask.Parts.Self;
         if (ask.Job.Kind != RestoreJob.Kind.Name || JobRules.InstanceOf(ask.Job.Subjects[0]) is not { } instance || ask.State.Running.Assignments.Find(instance) is not { } held || held.Node != ask.Caller || (held.Rollback.Copy?.Node ?? held.Standby) != self.Node)
         {
-            throw Errors.Conflict($"Job {ask.Job.Id} brings nothing from node {self.Name} to node {ask.Caller}.");
+            throw Errors.Conflict($"Job {ask.Job.Id} does not copy data from node {self.Name} to node {ask.Caller}.");
         }
 
         return new StandbyFolder(self.Paths.Standby(instance)).KeptOf(RestoreJob.MomentOf(ask.Job)) is { } kept ? new OfferedHome(kept, $"{self.Paths.Data}/rsync-home.conf")

@@ -5,17 +5,19 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Copies a tree to another place on the same disk. That costs no room where the file system can share files.</summary>
+/// <summary>
+/// Copies a directory tree on the same disk. The copy takes no extra space if the file system supports reflinks.
+/// </summary>
 internal static class LocalCopy
 {
     private static readonly TimeSpan Longest = TimeSpan.FromHours(12);
 
-    /// <summary>Others may have taken the room since somebody looked for it. What is there only in part is deleted, so that the disk does not stay full.</summary>
-    /// <param name="driver">Runs it; null for a child of this daemon.</param>
-    /// <param name="from">The tree.</param>
-    /// <param name="to">There is nothing yet.</param>
-    /// <param name="cancel">Gives up.</param>
-    /// <exception cref="WorkException">It cannot be copied, or there is no room.</exception>
+    /// <summary>
+    /// Free space may have shrunk since it was checked. A partial copy is deleted, so that the disk does not stay full.
+    /// </summary>
+    /// <param name="driver">Runs the command. If null, it runs as a child of this daemon.</param>
+    /// <param name="to">The destination, which must not exist yet.</param>
+    /// <exception cref="WorkException">The copy failed, or there is not enough free space.</exception>
     public static async Task MakeAsync(IDriver? driver, string from, string to, CancellationToken cancel)
     {
         using var room = new RoomWatch(Path.GetDirectoryName(to)!, cancel);

@@ -1,14 +1,17 @@
 namespace Pryvd.Operations.Work;
 
-/// <summary>Names of files as patterns by which rsync looks at them and at nothing else. Names are bytes: they may be no text.</summary>
+/// <summary>
+/// Converts file names to rsync patterns that match only those files. Names are treated as bytes, because they may not be valid
+/// text.
+/// </summary>
 internal static class NamePatterns
 {
     private static ReadOnlySpan<byte> Wildcards => "*?["u8;
 
     private static ReadOnlySpan<byte> Escaped => "*?[\\"u8;
 
-    /// <param name="names">Each begins with <c>./</c> and ends with a zero.</param>
-    /// <returns>The folders above them, and they themselves, each from / on.</returns>
+    /// <param name="names">Each name starts with <c>./</c> and ends with a null byte.</param>
+    /// <returns>Patterns for the names and their parent folders, each with a leading slash.</returns>
     public static byte[] Of(ReadOnlySpan<byte> names)
     {
         var (patterns, above) = (new MemoryStream(), new HashSet<string>(StringComparer.Ordinal));
@@ -17,7 +20,7 @@ internal static class NamePatterns
             var name = names[1..end];
             for (var at = 1; name[at..].IndexOf((byte)'/') is >= 0 and var slash; at += slash + 1)
             {
-                // A folder alone: where something else has its name by now, that is another pattern.
+                // This pattern matches only a folder. If another kind of file has taken the name, it gets its own pattern.
                 var folder = name[..(at + slash + 1)];
                 if (above.Add(Convert.ToHexString(folder)))
                 {
@@ -32,7 +35,7 @@ internal static class NamePatterns
         return patterns.ToArray();
     }
 
-    /// <summary>A backslash is one only in a name with wildcards.</summary>
+    /// <summary>Rsync treats a backslash as an escape character only in a pattern with wildcards.</summary>
     private static void Write(MemoryStream to, ReadOnlySpan<byte> name)
     {
         var hasWildcards = name.IndexOfAny(Wildcards) >= 0;

@@ -9,28 +9,32 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// What has changed at the source since a tree was equal to it: lists with a line for each file and folder, sorted, which end with a zero because names may hold anything else. Where
-/// little has changed, rsync looks at nothing but that.
+/// Tracks what has changed at the source since a tree last matched it. The lists are sorted and have one record per file and
+/// folder. Records end with a null byte, because names may contain any other character. If little has changed, rsync is
+/// restricted to those names.
 /// </summary>
 internal sealed class StandbyFiles(IDriver? driver, StandbyFolder folder, IHomeSource source)
 {
-    /// <summary>More than so many names are found faster by a look at everything.</summary>
+    /// <summary>With more changed names than this, a full scan is faster.</summary>
     private const int MostNames = 4_000;
 
     private const int BufferBytes = 64 << 10;
 
-    /// <summary>Of names that are kept in memory.</summary>
+    /// <summary>Maximum total size of the names that are kept in memory.</summary>
     private const int MostBytes = 4 << 20;
 
-    // What is here, and what of it the source did not list when it was copied: it came and went meanwhile.
+    // Lists the local files, and those among them that are not in the source's list because they existed there only during the
+    // copy.
     private const string Look = """
         cd "$1"
         find . -mindepth 1 ! -path ./.pryvd-home -printf '%p\0' | sort -z >"$2/here"
         cut -z -d ' ' -f 3- "$2/before" | sort -z | comm -z -23 "$2/here" - >"$2/more"
         """;
 
-    // All names that are new, gone or changed, and the other names of the same files: rsync links only what it sees together. Rsync takes a file for unchanged that has the same size and time, so each gets a time that none has. It writes into all names of a file at
-    // once, though they may be different files by now: of several names one stays.
+    // Collects all names that are new, deleted or changed, plus the other hard links of the same files, because rsync links only
+    // files that it sees together. Rsync skips a file with the same size and time, so each one gets a time that no source file
+    // has. Rsync also writes through all hard links of a file, although they may be separate files by now, so only one link is
+    // kept.
     private const string Mark = """
         cd "$1"
         if [ "$3" != all ]; then
@@ -47,27 +51,28 @@ internal sealed class StandbyFiles(IDriver? driver, StandbyFolder folder, IHomeS
 
     private static readonly TimeSpan Longest = TimeSpan.FromHours(12);
 
-    /// <summary>Whether it is known what a tree had when it was copied.</summary>
+    /// <summary>Whether there is a list of the tree's content as of its last copy.</summary>
     private bool _isKnown;
 
-    /// <summary>Whether a round before this one has changed the tree and did not come to its end: all is looked at once.</summary>
+    /// <summary>Whether an earlier round changed the tree but did not finish. One full scan is needed then.</summary>
     private bool _isInterrupted;
 
-    /// <summary>Where the source's list comes to.</summary>
+    /// <summary>Path of the source's latest file list.</summary>
     public string Listed => $"{folder.Work}/now";
 
     private string Before => $"{folder.Work}/before";
 
-    /// <summary>What was marked last, with a character for each byte of a name.</summary>
+    /// <summary>The names that were marked last, encoded with one character per byte.</summary>
     public IReadOnlySet<string> Marked { get; private set; } = new HashSet<string>();
 
-    /// <summary>What has changed since the round before; not what the first copy has brought.</summary>
+    /// <summary>The names that have changed since the previous round. Files from the initial copy are not included.</summary>
     public HashSet<string> Changing { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>For <see cref="HomeCopy.Only"/>.</summary>
+    /// <summary>The value for <see cref="HomeCopy.Only"/>.</summary>
     public string? Only { get; private set; }
 
-    /// <exception cref="WorkException">It cannot be had.</exception>
+    /// <summary>Fetches the source's file list.</summary>
+    /// <exception cref="WorkException">The list cannot be fetched.</exception>
     public async Task ListAsync(CancellationToken cancel)
     {
         var end = await source.JoinAsync(OfferedHome.Entries, Stream.Null, File.Create(Listed), cancel).ConfigureAwait(false);
@@ -80,16 +85,19 @@ internal sealed class StandbyFiles(IDriver? driver, StandbyFolder folder, IHomeS
         HeldHome.RequireEnd(Listed, source.Name, isLive: true);
     }
 
-    /// <summary>Of the list that the last copy followed.</summary>
+    /// <summary>Size of the list on which the last copy was based.</summary>
     public long ListBytes => new FileInfo(Before).Length;
 
-    /// <summary>Whether the source's last list is the one that the last copy followed.</summary>
+    /// <summary>Whether the source's latest list equals the one on which the last copy was based.</summary>
     public bool AreAsCopied() => AreSame(Listed, Before);
 
-    /// <summary>Whether the source's last list is that of a tree.</summary>
+    /// <summary>Whether the source's latest list equals the list of a tree.</summary>
     public bool AreAsIn(string tree) => File.Exists(folder.FilesOf(tree)) && AreSame(Listed, folder.FilesOf(tree));
 
-    /// <summary>Makes a tree ready for a round. A new one begins as a copy of the whole one, which costs no room where the file system can share it.</summary>
+    /// <summary>
+    /// Prepares a tree for a round. A new tree starts as a copy of the complete one, which takes no extra space if the file
+    /// system supports reflinks.
+    /// </summary>
     public async Task BeginAsync(string tree, CancellationToken cancel)
     {
         _isInterrupted = await Task.Run(() => folder.Open(tree), cancel).ConfigureAwait(false);
@@ -118,8 +126,8 @@ internal sealed class StandbyFiles(IDriver? driver, StandbyFolder folder, IHomeS
         }
     }
 
-    /// <summary>Marks what has changed, for the copy that comes next.</summary>
-    /// <exception cref="WorkException">It is not known what has changed.</exception>
+    /// <summary>Marks the changed files for the next pass.</summary>
+    /// <exception cref="WorkException">The changed files could not be determined.</exception>
     public async Task MarkAsync(string tree, CancellationToken cancel)
     {
         await RunAsync(Mark, [folder.TreeOf(tree), folder.Work, _isKnown ? "" : "all"], cancel).ConfigureAwait(false);
@@ -127,7 +135,7 @@ internal sealed class StandbyFiles(IDriver? driver, StandbyFolder folder, IHomeS
         Only = _isKnown && !_isInterrupted && names.AsSpan().Count((byte)0) <= MostNames ? $"{folder.Work}/only" : null;
         if (Only is not null)
         {
-            // The marker is in no list, and says whose data it is.
+            // The marker is not in any list, but must be copied because it identifies the data's owner.
             await File.WriteAllBytesAsync(Only, NamePatterns.Of([.. names, .. Marker]), cancel).ConfigureAwait(false);
         }
 
@@ -139,7 +147,7 @@ internal sealed class StandbyFiles(IDriver? driver, StandbyFolder folder, IHomeS
         }
     }
 
-    /// <summary>The copy is complete, so changes count from its list on.</summary>
+    /// <summary>Makes the current list the baseline after a complete pass.</summary>
     public async Task KeepAsync(string tree, CancellationToken cancel)
     {
         File.Move(Listed, Before, overwrite: true);
@@ -173,7 +181,7 @@ internal sealed class StandbyFiles(IDriver? driver, StandbyFolder folder, IHomeS
         (await check.CompareAsync(cancel)).RequireEqual(source.Name);
     }
 
-    /// <summary>The tree is whole, and on the disk.</summary>
+    /// <summary>Records that the tree is complete and flushed to disk.</summary>
     public void Finish(string tree)
     {
         DurableFile.Flush(Listed);

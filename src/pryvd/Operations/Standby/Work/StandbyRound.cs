@@ -8,54 +8,57 @@ using Pryvd.Model.Copies;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// One round: makes a tree of the standby equal to the home, while the instance runs and then once more while it stands still for a moment. What has changed is found by the time of
-/// change of each file, which no program can set.
+/// One standby round. It synchronizes a tree of the standby with the home, first while the instance runs and then during a short
+/// pause. Changes are detected by each file's change time (ctime), which no program can set.
 /// </summary>
-/// <param name="driver">Runs programs; null for children of this daemon.</param>
-/// <param name="folder">Of the standby.</param>
+/// <param name="driver">Runs the commands. If null, they run as children of this daemon.</param>
 /// <param name="source">The node that has the home.</param>
-/// <param name="progress">How far copies are.</param>
-/// <param name="clock">The cluster's time, in milliseconds.</param>
-/// <param name="longest">For how long the instance may stand still.</param>
+/// <param name="clock">Returns the cluster time in milliseconds.</param>
+/// <param name="longest">Maximum time for which the instance may be paused.</param>
 internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeSource source, CopyProgress progress, Func<long> clock, TimeSpan longest)
 {
-    /// <summary>Copies while the instance runs: the last one shall take no longer than <see cref="Short"/>, so that little is left.</summary>
+    /// <summary>
+    /// Maximum number of passes while the instance runs. Passes are repeated until one takes less than <see cref="Short"/>, so
+    /// that little is left for the pause.
+    /// </summary>
     private const int Most = 6;
 
-    /// <summary>Copies of a home with many files, until one finds it at rest.</summary>
+    /// <summary>Maximum number of attempts to copy a home with many files while it is idle.</summary>
     private const int MostLooks = 3;
 
     private static readonly TimeSpan Short = TimeSpan.FromSeconds(2);
 
-    /// <summary>A lost connection is for the next round.</summary>
+    /// <summary>Short, because the next round retries a lost connection anyway.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
-    /// <summary>After it a copy that hangs begins anew: rsync may have opened a named pipe that took the place of a file, and nobody writes to that.</summary>
+    /// <summary>
+    /// A pass that is silent for this long is restarted. Rsync may have opened a named pipe that replaced a file and has no
+    /// writer.
+    /// </summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(20);
 
-    /// <summary>Until the other node has said how it ended.</summary>
+    /// <summary>Extra time for the other node to report its result.</summary>
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(1);
 
     private readonly StandbyFiles _files = new(driver, folder, source);
 
-    /// <summary>Told what people should know.</summary>
     public Action<string> Say { get; init; } = _ => { };
 
-    /// <summary>Whether the other tree becomes the whole one though nothing has changed.</summary>
+    /// <summary>Whether the other tree becomes the complete one even if nothing has changed.</summary>
     public bool IsAsked { get; init; }
 
     /// <summary>The instance's history, read before the round begins. The copy is stamped with its lineage and term.</summary>
     public DataHistory History { get; init; } = DataHistory.None;
 
-    /// <summary>From how many bytes on a file is large.</summary>
+    /// <summary>Minimum size in bytes of a file that counts as large.</summary>
     public long Large { get; init; } = HotFiles.Large;
 
-    /// <summary>From how many bytes in its list on a home has many files: about fifty thousand.</summary>
+    /// <summary>A home has many files if its list has at least this many bytes, which is about fifty thousand files.</summary>
     public long Many { get; init; } = 4 << 20;
 
-    /// <returns>The whole tree that is there now.</returns>
-    /// <exception cref="WorkException">There is no newer copy; the one before is still whole.</exception>
-    /// <exception cref="IOException">The same.</exception>
+    /// <returns>The complete tree after the round.</returns>
+    /// <exception cref="WorkException">The round failed. The previous copy is still complete.</exception>
+    /// <exception cref="IOException">A disk operation failed. The previous copy is still complete.</exception>
     public async Task<WholeTree> RunAsync(CancellationToken cancel)
     {
         await Task.Run(folder.Make, cancel).ConfigureAwait(false);
@@ -63,13 +66,13 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
         await _files.ListAsync(cancel).ConfigureAwait(false);
         if (!IsAsked && folder.Whole is { } whole && _files.AreAsIn(whole.Tree))
         {
-            // Nothing has changed since, so the home was the same when the list was begun.
+            // Nothing has changed, so the tree matches the home at the time when the listing started.
             return Note(whole with { MomentMs = began, HeldMs = 0 });
         }
 
         if (await Task.Run(() => folder.PutReplacedAside(DateTimeOffset.FromUnixTimeMilliseconds(began + CopyPolicy.DefaultRetentionMs), CopyRoom.IsThereFor), cancel).ConfigureAwait(false) is { } aside)
         {
-            Say($"the instance has other data now; what its standby had before that is in {aside} for a day");
+            Say($"the instance's data was replaced; the previous content of its standby is kept in {aside} for a day");
         }
 
         var tree = folder.Next;
@@ -101,10 +104,10 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
     }
 
     /// <summary>
-    /// A look at very many files takes longer than an instance may stand still, but such a home mostly rests. What is the same in the looks before and after a copy did not change between them. So that
-    /// copy is of one moment, although nothing stood still.
+    /// Listing very many files takes longer than an instance may be paused, but such a home is usually idle. If the lists before
+    /// and after a copy are equal, nothing changed in between, so the copy is a consistent snapshot without a pause.
     /// </summary>
-    /// <returns>Null when it has few files, or did not rest.</returns>
+    /// <returns>Null if the home has few files or was not idle.</returns>
     private async Task<WholeTree?> FindRestAsync(string tree, CancellationToken cancel)
     {
         if (_files.ListBytes < Many)
@@ -140,7 +143,9 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
         return Note(whole);
     }
 
-    /// <summary>What was acknowledged before the moment is in the copy: programs stand still only after it.</summary>
+    /// <summary>
+    /// Every write that was acknowledged before the snapshot time is in the copy, because the pause starts after that time.
+    /// </summary>
     private async Task<WholeTree> HoldAsync(string tree, CancellationToken cancel)
     {
         await using var hot = await HotFiles.BeginAsync(source, folder.TreeOf(tree), _files.Changing, Large, cancel).ConfigureAwait(false);
@@ -154,7 +159,7 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            throw new WorkException($"the last changes could not be copied within {JobText.Time(longest)}, for which it stands still at most ({SettingRule.HoldMs.Key})");
+            throw new WorkException($"the last changes could not be copied within the pause limit of {JobText.Time(longest)} ({SettingRule.HoldMs.Key})");
         }
     }
 

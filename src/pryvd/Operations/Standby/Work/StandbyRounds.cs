@@ -17,12 +17,15 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Keeps the standbys that this node shall have by its own copy of the state (S8), a round after the other. Nothing of a round is replicated: the leader hears of its moment with the
-/// reports of this node.
+/// Runs rounds to maintain the standbys that this node's copy of the state assigns to it (S8). Rounds are not replicated: the
+/// leader learns the snapshot time from this node's reports.
 /// </summary>
 internal sealed class StandbyRounds(AgentParts parts)
 {
-    /// <summary>Of the instance itself, among the turns of its users: a round, or somebody who uses what rounds have made.</summary>
+    /// <summary>
+    /// The lock key for the instance itself, as opposed to one of its users. It is held by a round, or by work that uses the
+    /// standby.
+    /// </summary>
     public const string Turn = "";
 
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
@@ -30,14 +33,17 @@ internal sealed class StandbyRounds(AgentParts parts)
     /// <summary>The latest round of each instance, with the timestamp of its start.</summary>
     private readonly Dictionary<InstanceId, (long Began, Task<RoundEnd> Round)> _rounds = [];
 
-    /// <summary>Since when this node keeps those that it was given while this ran, in the cluster's time. What it still has from an earlier turn may be very old, and does not count.</summary>
+    /// <summary>
+    /// The cluster time at which each standby was assigned to this node, for those assigned while this loop was running. A copy
+    /// left from an earlier assignment may be very old and is ignored.
+    /// </summary>
     private readonly ConcurrentDictionary<InstanceId, long> _since = new();
 
     private ClusterState State => parts.Session.Store.Read().State;
 
     private AgentPaths Paths => parts.Self.Paths;
 
-    /// <summary>Runs until cancelled. A round that is interrupted changes nothing of the whole copy.</summary>
+    /// <summary>Runs until cancelled. An interrupted round leaves the complete copy unchanged.</summary>
     public async Task RunAsync(CancellationToken cancel)
     {
         for (HashSet<InstanceId>? before = null; ;)
@@ -71,7 +77,7 @@ internal sealed class StandbyRounds(AgentParts parts)
         }
     }
 
-    /// <summary>An instance may have come here that had its standby here, with the copy from before its update.</summary>
+    /// <summary>An instance that moved here may have had its standby on this node, including a pre-update copy.</summary>
     private void LookHere(InstanceId instance)
     {
         if (Directory.Exists(Paths.Standby(instance)))

@@ -8,13 +8,13 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>The home of an instance for the node that keeps its standby.</summary>
+/// <summary>Serves the home of an instance to its standby node.</summary>
 internal static class StandbyStream
 {
-    /// <summary>Of several rounds at a time.</summary>
+    /// <summary>Minimum interval between writes of the last-used timestamp when several rounds run at once.</summary>
     private const long UsedEachMs = 500;
 
-    /// <summary>In front of the names under which jobs have the same.</summary>
+    /// <summary>Prefix for the stream names that jobs use.</summary>
     public const string Prefix = "standby-";
 
     public static readonly IReadOnlyList<StreamKind> All =
@@ -34,18 +34,24 @@ internal static class StandbyStream
 
     private static StreamKind Of(string name, Func<StreamAsk, OfferedHome, BoundedCommand> compose) => new(name, (ask, cancel) => Task.Run(() => compose(ask, HomeOf(ask).Home), cancel)) { IsForJobs = false };
 
-    /// <summary>The instance goes on when the stream ends, when this daemon does, and after the longest time in any case.</summary>
+    /// <summary>
+    /// Pauses the instance. It resumes when the stream closes, when this daemon exits, or at the latest when the pause limit is
+    /// reached.
+    /// </summary>
     private static async Task<BoundedCommand> HoldAsync(StreamAsk ask, CancellationToken cancel)
     {
         var (instance, home) = HomeOf(ask);
         var runs = await ask.Parts.Driver.ListAsync(cancel);
         var isRunning = runs.Any(run => run.Instance.Whole == instance && run.End is null);
         var held = await ask.Parts.Driver.HoldAsync(instance, StandbySchedule.MaxHold(ask.State, isRunning), cancel).ConfigureAwait(false)
-            ?? throw Errors.Conflict($"The guard on node {ask.Parts.Self.Name} is older than its daemon and cannot let {instance} stand still. 'systemctl restart pryvd-guard' starts the new one; what runs goes on.");
+            ?? throw Errors.Conflict($"The guard on node {ask.Parts.Self.Name} is older than the daemon and cannot pause {instance}. 'systemctl restart pryvd-guard' starts the new guard; running instances continue.");
         return home.AllEntries(isHeld: true) with { Release = () => ReleaseAsync(ask, held) };
     }
 
-    /// <summary>A copy is whole only after this disk has noted a later time. So a standby is newer than a disk if its moment is.</summary>
+    /// <summary>
+    /// A copy counts as complete only after this disk has recorded a later time. A standby is therefore newer than a disk if its
+    /// snapshot time is later.
+    /// </summary>
     private static void NoteUse(StreamAsk ask) => ask.Parts.Session.Parts.UseHomes(Math.Max(ask.Parts.Session.Time.NowMs, ask.Opening.TimeMs), UsedEachMs);
 
     private static async Task<(int ExitCode, string LastWords)> ReleaseAsync(StreamAsk ask, HeldInstance held)
@@ -60,7 +66,7 @@ internal static class StandbyStream
         var self = ask.Parts.Self;
         if (!InstanceId.TryParse(ask.Opening.Replica, out var instance) || ask.State.Running.Assignments.Find(instance) is not { } held || held.Node != self.Node || held.Standby != ask.Caller)
         {
-            throw Errors.Conflict($"Node {ask.Caller} keeps no standby of a home on node {self.Name}.");
+            throw Errors.Conflict($"Node {ask.Caller} is not the standby node of this home on node {self.Name}.");
         }
 
         if (!CopyPolicy.MayOverwriteStandby(held, ask.Caller, ask.Parts.Session.Parts.Trust.IsVerified))
@@ -70,7 +76,7 @@ internal static class StandbyStream
 
         var home = self.Paths.Home(instance);
 
-        // The standby may be the only copy of what the instance wrote last.
+        // Do not serve a lost home: the standby may be the only copy of the instance's latest writes.
         return HomeFolders.Problem(held, home) is { } lost ? throw Errors.Conflict($"The data of {instance} is not on node {self.Name}: {lost}")
             : (instance, new OfferedHome(home, $"{self.Paths.Data}/rsync-home.conf"));
     }

@@ -5,16 +5,16 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Makes the standby of an instance ready to be its home, for the job that gives it to this node.</summary>
+/// <summary>Prepares the standby of an instance to become its home, for the job that fails it over to this node.</summary>
 internal sealed class StandbyTaking(AgentParts parts)
 {
     public WorkKind Kind => new(JobWork.Take, (ask, cancel) => Task.Run(() => Take(ask.Job), cancel));
 
-    /// <returns>The moment of its data, in the cluster's milliseconds.</returns>
+    /// <returns>The snapshot time of the data, in milliseconds of cluster time.</returns>
     private string Take(Job job)
     {
         var (instance, paths) = (MoveJob.InstanceOf(job), parts.Self.Paths);
-        var held = parts.Session.Store.Read().State.Running.Assignments.Find(instance) ?? throw new WorkException($"there is no {instance} any more");
+        var held = parts.Session.Store.Read().State.Running.Assignments.Find(instance) ?? throw new WorkException($"{instance} no longer exists");
         ArrivedOwners.Require(held);
         if (MountedHome.Problem(paths.Home(instance)) is { } mounted)
         {

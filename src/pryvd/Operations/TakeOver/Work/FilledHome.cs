@@ -6,30 +6,34 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// The home of an instance that the cluster does not run yet. Its marker brings the instance to this node, and says as long as data is missing that nothing may start there.
+/// The home of an instance that the cluster does not run yet. Its marker makes the planner place the instance on this node, and
+/// blocks it from starting while data is missing.
 /// </summary>
-/// <param name="clusterId">That the node belongs to.</param>
+/// <param name="clusterId">The cluster that the node belongs to.</param>
 internal sealed class FilledHome(AgentPaths paths, string clusterId, InstanceId instance)
 {
-    /// <summary>Why nothing starts there, for people and for who waits for that.</summary>
+    /// <summary>
+    /// The reason why the instance cannot start. It is shown to the operator, and the CLI searches for it while it waits.
+    /// </summary>
     public const string Filling = "'pryvd component take-over' copies it, or has given it up";
 
     public string Folder => paths.Home(instance);
 
-    /// <summary>Whether the home is here, and nothing may start in it.</summary>
+    /// <summary>Whether the home exists and is closed, so that nothing may start in it.</summary>
     /// <exception cref="IOException">The marker cannot be read.</exception>
     public bool IsClosed => HomeMarker.Read(Folder) is { FilledBy: not null };
 
-    /// <exception cref="IOException">There is data already.</exception>
+    /// <exception cref="IOException">The home already contains data.</exception>
     public void RequireFree()
     {
         if (Directory.Exists(Folder))
         {
-            throw new IOException($"There is data of an earlier {instance} in {Folder}. Move that folder away if nobody needs it.");
+            throw new IOException($"There is data of an earlier {instance} in {Folder}. Move that folder away if you no longer need it.");
         }
     }
 
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Creates the home in the closed state.</summary>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public void Begin(DateTimeOffset now)
     {
         DurableFile.CreateFolder(paths.Homes);
@@ -38,12 +42,12 @@ internal sealed class FilledHome(AgentPaths paths, string clusterId, InstanceId 
         new HomeMarker(clusterId, instance.ToString(), HomeMarker.NoOrderYet, now) { FilledBy = Filling }.Write(Folder);
     }
 
-    /// <summary>All data is there: the instance may start.</summary>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Allows the instance to start, once all data has arrived.</summary>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public void Open() => (HomeMarker.Read(Folder)! with { FilledBy = null }).Write(Folder);
 
-    /// <summary>Nothing starts there from now on.</summary>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Prevents the instance from starting.</summary>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public void Close()
     {
         if (Directory.Exists(Folder) && HomeMarker.Read(Folder) is { } marker)
@@ -52,13 +56,13 @@ internal sealed class FilledHome(AgentPaths paths, string clusterId, InstanceId 
         }
     }
 
-    /// <summary>Makes room for the next try, and keeps what an instance may have written that ran there.</summary>
-    /// <returns>Where it is then; null when there was nothing.</returns>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Moves the home out of the way for the next attempt, preserving anything that the instance wrote there.</summary>
+    /// <returns>The new path, or null if there was no home.</returns>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public string? PutAside() => CopyStore.PutAside(Folder);
 
-    /// <summary>Deletes a copy in which nothing has run.</summary>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Deletes the copy, provided that the home is closed.</summary>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public void Delete()
     {
         if (IsClosed)

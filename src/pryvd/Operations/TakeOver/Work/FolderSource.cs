@@ -2,13 +2,13 @@ using Pryv.Internal.V1;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>A folder of this machine, read as the home of an instance on another node is.</summary>
-/// <param name="name">What a person calls it.</param>
+/// <summary>A local folder that is read in the same way as a home on another node.</summary>
+/// <param name="name">The name used in messages.</param>
 internal sealed class FolderSource(string name, OfferedHome folder) : IHomeSource
 {
     public string Name => name;
 
-    /// <summary>Whether somebody still writes there.</summary>
+    /// <summary>Whether the folder is still being written to.</summary>
     public bool IsLive { get; set; } = true;
 
     public async Task<SourceEnd> JoinAsync(string what, Stream up, Stream down, CancellationToken cancel)
@@ -23,7 +23,12 @@ internal sealed class FolderSource(string name, OfferedHome folder) : IHomeSourc
                     return new SourceEnd(null, new StreamEnd());
                 }
 
-                var program = what == HomeCopy.Module ? folder.Data(Rsync.Find("this machine"), IsLive) : what == HomeCopy.Files ? folder.Files() : folder.Size();
+                var program = what switch
+                {
+                    HomeCopy.Module => folder.Data(Rsync.Find("this machine"), IsLive),
+                    HomeCopy.Files => folder.Files(),
+                    _ => folder.Size(),
+                };
                 var end = await new JoinedProgram(program, driver: null).RunAsync(up.CopyToAsync, (output, life) => PassAsync(output, down, life), cancel).ConfigureAwait(false);
                 return new SourceEnd(null, new StreamEnd { ExitCode = end.ExitCode ?? -1, LastWords = end.LastWords });
             }
@@ -34,7 +39,7 @@ internal sealed class FolderSource(string name, OfferedHome folder) : IHomeSourc
         }
     }
 
-    /// <summary>The reader ends when nothing more comes, and only then this program hears no more.</summary>
+    /// <summary>The reader exits only when its input is closed, and only then does this process's input end.</summary>
     private static async Task PassAsync(Stream output, Stream down, CancellationToken cancel)
     {
         await output.CopyToAsync(down, cancel).ConfigureAwait(false);

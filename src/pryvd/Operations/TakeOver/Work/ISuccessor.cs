@@ -1,21 +1,24 @@
 namespace Pryvd.Operations.Work;
 
-/// <summary>The component that takes a project's place, as the cluster has it. Failures are exceptions whose message says what went wrong.</summary>
+/// <summary>
+/// The cluster component that replaces a compose project. Failures are thrown as exceptions with a message for the operator.
+/// </summary>
 internal interface ISuccessor
 {
-    /// <summary>Returns when the cluster would place it where its data is.</summary>
+    /// <summary>Returns once the cluster would place the component on the node that has its data.</summary>
     Task PrepareAsync();
 
-    /// <summary>Gives the component to the cluster, and returns when its node has all that it needs to start but its data.</summary>
+    /// <summary>Applies the component, and returns once its node has everything it needs to start except the data.</summary>
     Task ApplyAsync();
 
-    /// <summary>Its home is open: lets it start at once.</summary>
+    /// <summary>Starts the component immediately. Its home must be open.</summary>
     Task StartAsync();
 
-    /// <summary>Returns when it is healthy.</summary>
     Task UntilHealthyAsync();
 
-    /// <summary>Takes the component away, if it is there, and returns when nothing of it runs or will. Its home is closed.</summary>
-    /// <returns>False where no daemon runs on this node: the cluster then still has the component.</returns>
+    /// <summary>
+    /// Deletes the component if it exists, and returns once none of it runs or can start. Its home must be closed.
+    /// </summary>
+    /// <returns>False if no daemon runs on this node. The cluster then still has the component.</returns>
     Task<bool> RemoveAsync();
 }

@@ -5,14 +5,17 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>What the guard still runs of an instance when the node's daemon has died. Its home is closed, so no later daemon starts it.</summary>
+/// <summary>
+/// The processes of an instance that the guard still runs after the node's daemon has died. The home is closed, so a later daemon
+/// does not start them again.
+/// </summary>
 /// <param name="data">The node's data folder.</param>
 internal sealed class LeftRuns(string data, InstanceId instance)
 {
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Returns when nothing of it runs.</summary>
-    /// <returns>False where a daemon runs, which may be starting it.</returns>
+    /// <summary>Stops the processes and waits for them to exit.</summary>
+    /// <returns>False if a daemon is running, because it may be starting the instance.</returns>
     /// <exception cref="DriverException">The guard does not answer.</exception>
     public async Task<bool> StopAsync()
     {

@@ -5,10 +5,13 @@ using Pryvd.Agent.Runner;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Has a take-over finished whose process has died. That is done by a process of its own, as the take-over was, which any later daemon can begin again.</summary>
+/// <summary>
+/// Finishes a take-over whose process has died. Like the take-over itself, this runs in a separate process, which any later
+/// daemon can start again.
+/// </summary>
 internal sealed class LeftTakeOver(AgentParts parts)
 {
-    /// <summary>The hidden command for it.</summary>
+    /// <summary>The hidden command that does the recovery.</summary>
     public const string Verb = "take-over-end";
 
     private static readonly TimeSpan Longest = TimeSpan.FromDays(1);
@@ -33,14 +36,14 @@ internal sealed class LeftTakeOver(AgentParts parts)
                 return;
             }
 
-            parts.Session.Parts.Logger.LogWarning("A take-over of a compose project was interrupted, and is brought to its end; {Log} has the steps", _folder.Log);
+            parts.Session.Parts.Logger.LogWarning("A take-over of a compose project was interrupted and is now being completed or rolled back; the steps are in {Log}", _folder.Log);
             var environment = new Dictionary<string, string> { ["PATH"] = Rsync.SearchPath, ["HOME"] = "/root", ["DOTNET_ROOT"] = Environment.GetEnvironmentVariable("DOTNET_ROOT") ?? "" };
             string[] command = [.. GuardLauncher.OwnProgram, Verb, "--socket", parts.Self.Socket];
             _ = await new BoundedCommand(command, environment, "/") { Driver = parts.Driver, Timeout = Longest }.RunAsync(cancel).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or DriverException or Win32Exception)
         {
-            parts.Session.Parts.Logger.LogWarning("The take-over of a compose project waits for the next try: {Reason}", failure.Message);
+            parts.Session.Parts.Logger.LogWarning("The interrupted take-over of a compose project will be retried: {Reason}", failure.Message);
         }
     }
 }

@@ -2,37 +2,39 @@ using System.Text.Json;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>A container of a compose project as it was found, so that it can be brought back.</summary>
-/// <param name="Service">Its name in the compose file.</param>
-/// <param name="Wave">Those with a lower number start before it and stop after it.</param>
-/// <param name="WasRunning">Others are left as they are.</param>
-/// <param name="Restart">When its engine starts it by itself, in the engine's words.</param>
-/// <param name="Retries">For the policy <c>on-failure</c>.</param>
+/// <summary>The original state of a compose project's container, recorded so that it can be restored.</summary>
+/// <param name="Service">The service name in the compose file.</param>
+/// <param name="Wave">Containers with a lower number start earlier and stop later.</param>
+/// <param name="WasRunning">Containers that were not running are left alone.</param>
+/// <param name="Restart">The restart policy, as the engine names it.</param>
+/// <param name="Retries">The retry count of the policy <c>on-failure</c>.</param>
 internal sealed record ProjectContainer(string Id, string Name, string Service, int Wave, bool WasRunning, string Restart, int Retries)
 {
     public const string ProjectLabel = "com.docker.compose.project";
     public const string ServiceLabel = "com.docker.compose.service";
 
-    /// <summary>Where docker compose writes <c>depends_on</c> down: NAME:CONDITION:RESTART, with commas between.</summary>
+    /// <summary>
+    /// The label in which docker compose records <c>depends_on</c>, as a comma-separated list of NAME:CONDITION:RESTART.
+    /// </summary>
     private const string NeedsLabel = "com.docker.compose.depends_on";
 
-    /// <summary>Of what somebody ran beside the project.</summary>
+    /// <summary>Marks a one-off container that was run next to the project.</summary>
     public const string OneOffLabel = "com.docker.compose.oneoff";
 
     private const string FolderLabel = "com.docker.compose.project.working_dir";
 
-    /// <summary>Where compose was started; empty where that is not known.</summary>
+    /// <summary>The folder in which compose was started, or empty if unknown.</summary>
     public string Folder { get; init; } = "";
 
-    /// <summary>The containers of a project in the order in which compose starts them.</summary>
-    /// <param name="inspected">The engine's answer for each.</param>
+    /// <summary>Returns the containers of a project in the order in which compose starts them.</summary>
+    /// <param name="inspected">The engine's inspect result for each container.</param>
     public static IReadOnlyList<ProjectContainer> Of(IEnumerable<JsonElement> inspected)
     {
         var all = inspected.OrderBy(item => item.GetProperty("Created").GetString(), StringComparer.Ordinal).ToList();
         var needs = new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
         foreach (var item in all)
         {
-            // podman-compose writes no needs down, but makes what is needed first.
+            // podman-compose does not record dependencies, but it creates them first.
             needs.TryAdd(ServiceOf(item), LabelOf(item, NeedsLabel) is { } said ? [.. said.Split(',').Select(need => need.Split(':')[0])] : [.. needs.Keys]);
         }
 
@@ -44,18 +46,21 @@ internal sealed record ProjectContainer(string Id, string Name, string Service, 
 
     public static string ServiceOf(JsonElement inspected) => LabelOf(inspected, ServiceLabel) ?? "";
 
-    /// <param name="most">Ends what goes round in circles.</param>
+    /// <param name="most">Limits the recursion in case of a dependency cycle.</param>
     private static int WaveOf(string service, Dictionary<string, IReadOnlyList<string>> needs, int most) =>
         most == 0 ? 0 : needs[service].Where(needs.ContainsKey).Select(need => WaveOf(need, needs, most - 1) + 1).DefaultIfEmpty(0).Max();
 
-    /// <summary>When the engine starts a container by itself.</summary>
+    /// <summary>Returns the container's restart policy.</summary>
     public static (string Name, int Retries) PolicyOf(JsonElement inspected)
     {
         var policy = inspected.GetProperty("HostConfig").GetProperty("RestartPolicy");
         return (policy.GetProperty("Name").GetString() is { Length: > 0 } name ? name : "no", policy.GetProperty("MaximumRetryCount").GetInt32());
     }
 
-    /// <summary>What a container was made with, by the keys of compose files that say it. Settings with a name are NAME=VALUE.</summary>
+    /// <summary>
+    /// Returns the settings that a container was created with, under their compose file keys. Named settings have the form
+    /// NAME=VALUE.
+    /// </summary>
     public static IEnumerable<(string Key, string Text)> SettingsOf(JsonElement inspected)
     {
         var (config, host) = (inspected.GetProperty("Config"), inspected.GetProperty("HostConfig"));
@@ -72,7 +77,7 @@ internal sealed record ProjectContainer(string Id, string Name, string Service, 
         ];
     }
 
-    /// <summary>As compose files have it: 127.0.0.1:8080:80.</summary>
+    /// <summary>Formats a port binding as in a compose file: 127.0.0.1:8080:80.</summary>
     private static string PortOf(string inside, JsonElement binding) =>
         $"{(TextOf(binding, "HostIp") is { Length: > 0 } address and not ("0.0.0.0" or "::") ? $"{address}:" : "")}{TextOf(binding, "HostPort")}:{inside.Replace("/tcp", "", StringComparison.Ordinal)}";
 

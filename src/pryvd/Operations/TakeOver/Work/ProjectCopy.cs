@@ -4,12 +4,15 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Copies the folders of a project into a home, as a move copies one: everything as it is, first while the project runs, and once more what has changed.</summary>
-/// <param name="home">Folder of the home.</param>
-/// <param name="work">Folder for what the copies have to know.</param>
+/// <summary>
+/// Copies the folders of a project into a home in the same way as a move: an exact copy while the project runs, and then the
+/// remaining changes.
+/// </summary>
+/// <param name="home">Path of the home.</param>
+/// <param name="work">Folder for the working files of the copies.</param>
 internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string home, string work, Action<string> say) : IDisposable
 {
-    /// <summary>Left to the log and the state of this node.</summary>
+    /// <summary>Disk space reserved for the log and the state of this node.</summary>
     private const long SpareBytes = 256L << 20;
 
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
@@ -18,14 +21,14 @@ internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string h
 
     private sealed record Copied(ProjectFolder Folder, FolderSource Source, CopyProgress Progress, CopyRounds Rounds);
 
-    /// <exception cref="WorkException">It cannot be copied.</exception>
+    /// <exception cref="WorkException">The data cannot be copied.</exception>
     public async Task FirstAsync(CancellationToken stop)
     {
         _copies.AddRange(folders.Where(folder => !folder.IsFile).Select(Begin));
         await RequireRoomAsync(stop).ConfigureAwait(false);
         foreach (var copy in _copies)
         {
-            say($"copies {copy.Folder.Name} while the project runs");
+            say($"copying {copy.Folder.Name} while the project runs");
             Directory.CreateDirectory(home + copy.Folder.Place);
             await copy.Rounds.FirstAsync(verify: false, stop).ConfigureAwait(false);
         }
@@ -33,8 +36,8 @@ internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string h
         await Task.Run(() => DurableFile.FlushAll(home), stop).ConfigureAwait(false);
     }
 
-    /// <summary>Nothing of the project runs meanwhile.</summary>
-    /// <inheritdoc cref="FirstAsync"/>
+    /// <summary>Copies the remaining changes after the project has stopped.</summary>
+    /// <exception cref="WorkException">The data cannot be copied.</exception>
     public async Task LastAsync(CancellationToken stop)
     {
         _copies.ForEach(copy => copy.Source.IsLive = false);
@@ -45,10 +48,10 @@ internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string h
 
     public void Dispose() => _copies.ForEach(copy => copy.Progress.Dispose());
 
-    /// <summary>A single file comes when nobody writes it any more.</summary>
+    /// <summary>A single file is copied only after the project has stopped writing to it.</summary>
     private void CopyFile(ProjectFolder file)
     {
-        var (target, facts) = (home + file.Place, FileFacts.OfPath(file.Source) ?? throw new WorkException($"{file.Name} is gone."));
+        var (target, facts) = (home + file.Place, FileFacts.OfPath(file.Source) ?? throw new WorkException($"{file.Name} no longer exists."));
         Directory.CreateDirectory(Path.GetDirectoryName(target)!);
         File.Copy(file.Source, target, overwrite: true);
         if (Libc.ChangeOwner(target, facts.Owner, facts.Group) != 0)
@@ -79,13 +82,13 @@ internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string h
         {
             using var said = new MemoryStream();
             _ = await copy.Source.JoinAsync(HomeCopy.Size, Stream.Null, said, stop).ConfigureAwait(false);
-            needed += long.TryParse(Encoding.UTF8.GetString(said.ToArray()).Split('\t')[0], CultureInfo.InvariantCulture, out var size) ? size : throw new WorkException($"nobody can say how much {copy.Folder.Name} holds");
+            needed += long.TryParse(Encoding.UTF8.GetString(said.ToArray()).Split('\t')[0], CultureInfo.InvariantCulture, out var size) ? size : throw new WorkException($"cannot determine the size of {copy.Folder.Name}");
         }
 
         var free = new DriveInfo(home).AvailableFreeSpace - SpareBytes;
         if (needed > free)
         {
-            throw new WorkException(string.Create(CultureInfo.InvariantCulture, $"There is no room: the volumes take {needed >> 20} MiB, and {Math.Max(0, free) >> 20} MiB of the disk can be used."));
+            throw new WorkException(string.Create(CultureInfo.InvariantCulture, $"Not enough free space: the volumes need {needed >> 20} MiB, but only {Math.Max(0, free) >> 20} MiB of disk space is available."));
         }
     }
 }

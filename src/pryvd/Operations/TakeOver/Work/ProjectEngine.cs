@@ -5,25 +5,24 @@ using Pryvd.Guard.Containers;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>What a container engine is asked about a compose project and told to do with it. Each request can be repeated.</summary>
+/// <summary>Queries and controls a compose project through its container engine. Every request is idempotent.</summary>
 internal sealed class ProjectEngine(Engine engine)
 {
-    /// <summary>A container has its own time to stop, which compose files can make long.</summary>
+    /// <summary>Generous, because each container has its own stop timeout, which a compose file can make long.</summary>
     private const int StopPatienceMs = 60 * 60_000;
 
     private const string NoRestart = "no";
 
-    /// <summary>Status of HTTP for a container that is gone.</summary>
     private const int Missing = 404;
 
-    /// <summary>For how long others wait until a container is healthy that they need.</summary>
+    /// <summary>How long containers wait for their dependencies to become healthy.</summary>
     private static readonly TimeSpan HealthPatience = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(200);
 
     public string Path => engine.Path;
 
-    /// <summary>The containers of a project and what they have of the machine.</summary>
-    /// <exception cref="WorkException">It does not run, or cannot be taken over as it is.</exception>
+    /// <summary>Returns the containers of a project and their mounts.</summary>
+    /// <exception cref="WorkException">The project is not running, or cannot be taken over in its current state.</exception>
     public (IReadOnlyList<ProjectContainer> Containers, IReadOnlyList<ProjectMount> Mounts) Find(string project)
     {
         var all = List();
@@ -33,7 +32,7 @@ internal sealed class ProjectEngine(Engine engine)
         {
             if (own.Count > 0)
             {
-                throw new WorkException($"The containers of the compose project '{project}' are stopped, and only a project that runs is taken over. Start them first.");
+                throw new WorkException($"The containers of the compose project '{project}' are stopped, and only a running project can be taken over. Start them first.");
             }
 
             var others = all.Select(ProjectOf).OfType<string>().Distinct().Order(StringComparer.Ordinal).ToList();
@@ -45,17 +44,19 @@ internal sealed class ProjectEngine(Engine engine)
         return (containers, mounts);
     }
 
-    /// <summary>What the containers of each service were made with; see <see cref="ProjectContainer.SettingsOf"/>.</summary>
+    /// <summary>
+    /// Returns the settings that the containers of each service were created with; see <see cref="ProjectContainer.SettingsOf"/>.
+    /// </summary>
     public IReadOnlyDictionary<string, ILookup<string, string>> SettingsOf(string project) => List().Where(item => ProjectOf(item) == project).Select(Inspect)
         .Where(container => ProjectContainer.LabelOf(container, ProjectContainer.OneOffLabel) != "True").GroupBy(ProjectContainer.ServiceOf)
         .ToDictionary(service => service.Key, service => service.SelectMany(ProjectContainer.SettingsOf).ToLookup(setting => setting.Key, setting => setting.Text, StringComparer.Ordinal), StringComparer.Ordinal);
 
-    /// <summary>Whether a container of the project runs.</summary>
-    /// <exception cref="GuardException">The engine refused or did not answer.</exception>
+    /// <summary>Whether any container of the project is running.</summary>
+    /// <exception cref="GuardException">The engine returned an error or did not answer.</exception>
     public bool Runs(string project) => List().Any(item => ProjectOf(item) == project && item.GetProperty("State").GetString() == "running");
 
-    /// <summary>Somebody else would go on writing into what is copied.</summary>
-    /// <exception cref="WorkException">It names who does.</exception>
+    /// <summary>Checks that no container outside the project writes to the folders that are copied.</summary>
+    /// <exception cref="WorkException">Another container does. The message names it.</exception>
     public void RequireAlone(string project, IReadOnlyList<ProjectFolder> folders)
     {
         foreach (var other in List().Where(item => ProjectOf(item) != project && item.GetProperty("State").GetString() == "running").Select(Inspect))
@@ -67,9 +68,9 @@ internal sealed class ProjectEngine(Engine engine)
         }
     }
 
-    /// <summary>Stops what runs, those first that need others. The engine does not start it again by itself.</summary>
-    /// <returns>Containers whose policy the engine cannot change.</returns>
-    /// <exception cref="Guard.GuardException">The engine refused or did not answer.</exception>
+    /// <summary>Stops the running containers, dependents first, and disables their restart policy.</summary>
+    /// <returns>The containers whose restart policy the engine cannot change.</returns>
+    /// <exception cref="Guard.GuardException">The engine returned an error or did not answer.</exception>
     public async Task<IReadOnlyList<string>> StopAsync(IEnumerable<ProjectContainer> containers)
     {
         var kept = new List<string>();
@@ -82,10 +83,10 @@ internal sealed class ProjectEngine(Engine engine)
         return kept;
     }
 
-    /// <summary>Starts again what ran, as it was.</summary>
-    /// <returns>What went wrong with single containers; the others run.</returns>
+    /// <summary>Starts the containers that were running before, with their original restart policy.</summary>
+    /// <returns>Errors for individual containers. All others are running.</returns>
     /// <exception cref="EngineSilenceException">The engine did not answer.</exception>
-    /// <exception cref="EngineMissingException">There is no engine at this moment.</exception>
+    /// <exception cref="EngineMissingException">The engine is not running.</exception>
     public async Task<IReadOnlyList<string>> StartAsync(IReadOnlyList<ProjectContainer> containers)
     {
         var problems = new List<string>();
@@ -97,7 +98,7 @@ internal sealed class ProjectEngine(Engine engine)
                 {
                     if (container.Restart != NoRestart && !SetRestart(container, container.Restart, container.Retries))
                     {
-                        problems.Add($"{container.Name} does not start by itself any more: docker update --restart={container.Restart} {container.Name}");
+                        problems.Add($"{container.Name} no longer restarts automatically; fix it with: docker update --restart={container.Restart} {container.Name}");
                     }
 
                     Tell(container, "start");
@@ -138,8 +139,8 @@ internal sealed class ProjectEngine(Engine engine)
         }
     }
 
-    /// <summary>Podman before 5.1 cannot do it, and breaks off instead of saying so.</summary>
-    /// <returns>Whether the container has the policy now.</returns>
+    /// <summary>Podman before 5.1 does not support this, and drops the connection instead of returning an error.</summary>
+    /// <returns>Whether the container now has the policy.</returns>
     private bool SetRestart(ProjectContainer container, string policy, int retries)
     {
         var wish = new JsonObject { ["RestartPolicy"] = new JsonObject { ["Name"] = policy, ["MaximumRetryCount"] = retries } };
@@ -149,7 +150,7 @@ internal sealed class ProjectEngine(Engine engine)
         }
         catch (GuardException)
         {
-            // The container itself says how it is.
+            // The inspection below shows whether the update worked.
         }
 
         return engine.Find($"/containers/{container.Id}/json") is not { } found || ProjectContainer.PolicyOf(found).Name == policy;
@@ -158,19 +159,23 @@ internal sealed class ProjectEngine(Engine engine)
     private List<JsonElement> List() => [.. engine.Find("/containers/json?all=1")!.Value.EnumerateArray()];
 
     private JsonElement Inspect(JsonElement listed) =>
-        engine.Find($"/containers/{listed.GetProperty("Id").GetString()}/json") ?? throw new WorkException("A container went away while the engine was asked about it; try again.");
+        engine.Find($"/containers/{listed.GetProperty("Id").GetString()}/json") ?? throw new WorkException("A container disappeared while it was being inspected; try again.");
 
     private static string? ProjectOf(JsonElement listed) =>
         listed.GetProperty("Labels") is { ValueKind: JsonValueKind.Object } labels && labels.TryGetProperty(ProjectContainer.ProjectLabel, out var project) ? project.GetString() : null;
 
-    /// <summary>An engine mounts some volumes only while a container has them, so they would be empty after the stop.</summary>
+    /// <summary>The engine mounts some volumes only while a container uses them, so they would be empty after the stop.</summary>
     private ProjectMount Placed(ProjectMount mount)
     {
-        var volume = engine.Find($"/volumes/{Uri.EscapeDataString(mount.Volume)}") ?? throw new WorkException($"The volume {mount.Volume} is gone.");
+        var volume = engine.Find($"/volumes/{Uri.EscapeDataString(mount.Volume)}") ?? throw new WorkException($"The volume {mount.Volume} no longer exists.");
         var options = volume.TryGetProperty("Options", out var set) && set.ValueKind == JsonValueKind.Object ? set.EnumerateObject().ToDictionary(option => option.Name, option => option.Value.GetString() ?? "") : [];
         var isFolder = options.GetValueOrDefault("o", "").Split(',').Contains("bind");
-        return volume.GetProperty("Driver").GetString() == "local" && (isFolder || !options.ContainsKey("type")) ? isFolder ? mount with { Source = options["device"] } : mount
-            : mount with { Obstacle = $"The engine mounts the volume {mount.Volume} only while a container has it, so it cannot be copied after the stop. Copy it into a plain volume first." };
+        if (volume.GetProperty("Driver").GetString() == "local" && (isFolder || !options.ContainsKey("type")))
+        {
+            return isFolder ? mount with { Source = options["device"] } : mount;
+        }
+
+        return mount with { Obstacle = $"The engine mounts the volume {mount.Volume} only while a container uses it, so it cannot be copied after the stop. Copy it into a plain volume first." };
     }
 
     private static void RequireCalm(List<JsonElement> containers)
@@ -180,7 +185,7 @@ internal sealed class ProjectEngine(Engine engine)
             var (name, state) = (container.GetProperty("Name").GetString()!.TrimStart('/'), container.GetProperty("State").GetProperty("Status").GetString());
             if (state == "paused" || (state == "running" && container.GetProperty("HostConfig").GetProperty("AutoRemove").GetBoolean()))
             {
-                throw new WorkException(state == "paused" ? $"{name} is paused. Let it go on first: docker unpause {name}" : $"{name} would be gone once it stops ('--rm'), so it could not be brought back. End it first.");
+                throw new WorkException(state == "paused" ? $"{name} is paused. Resume it first: docker unpause {name}" : $"{name} is removed when it stops ('--rm'), so it could not be restarted after a failure. Stop it first.");
             }
         }
     }

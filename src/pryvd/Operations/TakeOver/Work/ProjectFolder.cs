@@ -2,21 +2,25 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>A volume or folder of a compose project, and where it belongs in the home of the instance that takes its place.</summary>
-/// <param name="Name">What a person calls it.</param>
+/// <summary>
+/// A volume or folder of a compose project, and its destination in the home of the instance that replaces the project.
+/// </summary>
+/// <param name="Name">The name used in messages.</param>
 /// <param name="Source">Its path on the machine.</param>
-/// <param name="Place">Its path in the home, from / on.</param>
+/// <param name="Place">Its path relative to the home, with a leading slash.</param>
 internal sealed record ProjectFolder(string Name, string Source, string Place)
 {
     /// <summary>Whether it is a single file.</summary>
     public bool IsFile { get; init; }
 
-    /// <summary>An engine gives such a name to a volume that has none.</summary>
+    /// <summary>Length of the name that the engine generates for an anonymous volume.</summary>
     private const int UnnamedLength = 64;
 
-    /// <summary>What of a project comes along: all that the component keeps, found where its node will mount it.</summary>
-    /// <param name="isFolder">Whether there is a folder at a path.</param>
-    /// <exception cref="WorkException">The component keeps no data, or not all that is in volumes.</exception>
+    /// <summary>
+    /// Returns the project's folders to copy: everything that the component persists, at the paths where its node will mount it.
+    /// </summary>
+    /// <param name="isFolder">Tests whether a path is a folder.</param>
+    /// <exception cref="WorkException">The component persists no data, or not everything that is in volumes.</exception>
     public static IReadOnlyList<ProjectFolder> Of(ComponentSpec spec, IReadOnlyList<ProjectMount> mounts, Func<string, bool> isFolder)
     {
         var folders = new List<ProjectFolder>();
@@ -50,19 +54,19 @@ internal sealed record ProjectFolder(string Name, string Source, string Place)
             : all;
     }
 
-    /// <summary>Paths of others within this folder, which are copied on their own.</summary>
+    /// <summary>Returns the paths of other folders nested in this one. They are copied separately.</summary>
     public IEnumerable<string> Within(IEnumerable<ProjectFolder> all) =>
         all.Where(other => other.Place.StartsWith(Place + "/", StringComparison.Ordinal)).Select(other => other.Place[Place.Length..]);
 
     private static ComponentSpec? PartOf(ComponentSpec spec, ProjectMount mount) => spec.Programs.FirstOrDefault(program => spec.Parts.Count == 0 || program.Name == mount.Service);
 
-    /// <summary>Whether the engine mounts it for the component, too.</summary>
+    /// <summary>Whether the component has the same mount, so that nothing needs copying.</summary>
     private static bool IsMounted(ComponentSpec spec, ProjectMount mount) =>
         PartOf(spec, mount)?.Container.GetValueOrDefault(ContainerSettings.Shares, []).Any(share => share.Split(' ')[1] == mount.Target) == true;
 
     private static bool IsWritten(ComponentSpec spec, ProjectMount mount, string place) => PartOf(spec, mount)!.Files.Any(file => file.IsWritten && $"/{file.Path}" == place);
 
-    /// <summary>Null for what the component does not keep.</summary>
+    /// <summary>Returns null for a mount that the component does not persist.</summary>
     private static string? PlaceOf(ComponentSpec spec, ProjectMount mount, IReadOnlyList<ProjectMount> mounts)
     {
         if (PartOf(spec, mount) is not { Image: { } image } part)
@@ -70,7 +74,7 @@ internal sealed record ProjectFolder(string Name, string Source, string Place)
             return null;
         }
 
-        // An image can want folders kept that no file names. A path below another one is in that one's folder.
+        // An image can declare volumes that no file mentions. A path below another one is stored in that one's folder.
         var kept = image.Data.Concat(mounts.Where(other => other.Service == mount.Service && other.Volume.Length == UnnamedLength).Select(other => other.Target));
         var own = spec.Parts.Count == 0 ? "" : $"/{SpecRules.OwnFolders}/{part.Name}";
         var all = kept.ToList();

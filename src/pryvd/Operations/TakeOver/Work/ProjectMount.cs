@@ -2,20 +2,20 @@ using System.Text.Json;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>Something of the machine that a container of a compose project has.</summary>
-/// <param name="Service">That the container belongs to.</param>
-/// <param name="Volume">Its name in the engine; empty for a path of the machine.</param>
-/// <param name="Source">Where it is on the machine.</param>
-/// <param name="Target">Where the container has it.</param>
+/// <summary>A volume or bind mount of a container in a compose project.</summary>
+/// <param name="Service">The service that the container belongs to.</param>
+/// <param name="Volume">The volume's name in the engine, or empty for a bind mount.</param>
+/// <param name="Source">The path on the machine.</param>
+/// <param name="Target">The path in the container.</param>
 internal sealed record ProjectMount(string Service, string Volume, string Source, string Target, bool IsWritable)
 {
-    /// <summary>Why it cannot be copied; empty when it can.</summary>
+    /// <summary>The reason why the mount cannot be copied, or empty if it can.</summary>
     public string Obstacle { get; init; } = "";
 
-    /// <summary>What a person calls it.</summary>
+    /// <summary>The name used in messages.</summary>
     public string Name => Volume.Length > 0 ? Volume : Source;
 
-    /// <param name="container">The engine's answer to an inspection.</param>
+    /// <param name="container">The engine's inspect result.</param>
     public static IEnumerable<ProjectMount> Of(JsonElement container) => container.GetProperty("Mounts").EnumerateArray()
         .Where(mount => mount.GetProperty("Type").GetString() is "volume" or "bind")
         .Select(mount => new ProjectMount(

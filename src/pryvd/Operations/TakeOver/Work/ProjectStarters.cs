@@ -5,10 +5,11 @@ using Pryvd.Hosting;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// What starts a compose project beside its engine: units of systemd, lines of crontabs and scripts that run by themselves. After a take-over each of them would bring
-/// the project back with old data. Units are disabled; the others are files of people, who are told of them.
+/// Finds everything other than the engine that starts a compose project: systemd units, crontab lines and scripts that run
+/// automatically. After a take-over, each of them would restart the project with old data. Units are disabled. The others belong
+/// to the operator and are only reported.
 /// </summary>
-/// <param name="root">Of the machine.</param>
+/// <param name="root">The root directory of the machine.</param>
 internal sealed partial class ProjectStarters(string root)
 {
     private const int MostBytes = 64 << 10;
@@ -19,9 +20,11 @@ internal sealed partial class ProjectStarters(string root)
 
     private static readonly string[] Scripts = ["etc/rc.local", "etc/cron.hourly", "etc/cron.daily", "etc/cron.weekly", "etc/cron.monthly"];
 
-    /// <summary>Names of units that start the project. A template is named with the instance that is enabled.</summary>
-    /// <param name="project">Its name in compose.</param>
-    /// <param name="folder">Where compose was started; empty where that is not known.</param>
+    /// <summary>
+    /// Returns the names of the units that start the project. A template unit is listed with its enabled instance.
+    /// </summary>
+    /// <param name="project">The compose project name.</param>
+    /// <param name="folder">The folder in which compose was started, or empty if unknown.</param>
     public IReadOnlyList<string> Units(string project, string folder) =>
     [
         .. UnitFolders.SelectMany(place => Files(place).Concat(Folders(place).Where(wants => wants.EndsWith(".wants", StringComparison.Ordinal)).SelectMany(Files)))
@@ -29,10 +32,12 @@ internal sealed partial class ProjectStarters(string root)
             .Distinct(StringComparer.Ordinal).Where(name => Starts(TextOf(name), project, folder)).Order(StringComparer.Ordinal),
     ];
 
-    /// <summary>Those that would start it again as soon as it stops, because they run compose in the foreground.</summary>
+    /// <summary>
+    /// Returns the units that would restart the project as soon as it stops, because they run compose in the foreground.
+    /// </summary>
     public IEnumerable<string> Holding(IEnumerable<string> units) => units.Where(unit => TextOf(unit) is var text && Restarts().IsMatch(text) && !Detached().IsMatch(text));
 
-    /// <summary>Lines of crontabs and scripts that start the project, with their places.</summary>
+    /// <summary>Returns the locations of crontab lines and scripts that start the project.</summary>
     /// <inheritdoc cref="Units"/>
     public IReadOnlyList<string> Lines(string project, string folder) =>
     [
@@ -40,8 +45,10 @@ internal sealed partial class ProjectStarters(string root)
         .. Scripts.SelectMany(FilesAt).Where(file => Starts(Read(file), project, folder)).Select(file => $"/{Path.GetRelativePath(root, file)}"),
     ];
 
-    /// <summary>They do not start with the machine any more. What a unit has started stays as it is.</summary>
-    /// <returns>What a person should know.</returns>
+    /// <summary>
+    /// Disables the units, so that they no longer start at boot. Anything that they have already started keeps running.
+    /// </summary>
+    /// <returns>Messages for the operator.</returns>
     public IEnumerable<string> Disable(IEnumerable<string> units)
     {
         foreach (var unit in units)
@@ -49,8 +56,8 @@ internal sealed partial class ProjectStarters(string root)
             var timer = Path.ChangeExtension(unit, ".timer");
             string[] names = UnitFolders.Any(folder => File.Exists(Path.Combine(root, folder, timer))) ? [unit, timer] : [unit];
             yield return Systemctl(names) is { } problem
-                ? $"{unit} starts the project again, and could not be disabled: {problem}. 'systemctl disable {string.Join(' ', names)}' does it"
-                : $"{string.Join(" and ", names)} started the project, and {(names.Length == 1 ? "is" : "are")} disabled";
+                ? $"{unit} would start the project again, and could not be disabled: {problem}. Run 'systemctl disable {string.Join(' ', names)}'"
+                : $"{string.Join(" and ", names)} started the project, and {(names.Length == 1 ? "is" : "are")} now disabled";
         }
     }
 
@@ -70,7 +77,7 @@ internal sealed partial class ProjectStarters(string root)
         }
     }
 
-    /// <summary>A unit by its file, or by that of its template.</summary>
+    /// <summary>Reads a unit's file, or the file of its template.</summary>
     private string TextOf(string unit)
     {
         var at = unit.IndexOf('@', StringComparison.Ordinal);
@@ -102,7 +109,10 @@ internal sealed partial class ProjectStarters(string root)
 
     private static IEnumerable<(int Number, string Text)> Numbered(string file) => Read(file).Split('\n').Select((line, i) => (i + 1, line));
 
-    /// <summary>Programs are no scripts, and devices and pipes may keep who reads them waiting. What cannot be read says nothing.</summary>
+    /// <summary>
+    /// Reads a small text file. Returns an empty string for binaries, for unreadable files, and for devices and pipes, which
+    /// could block.
+    /// </summary>
     private static string Read(string path)
     {
         try

@@ -8,8 +8,8 @@ using Pryvd.Model;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Looks for compose projects that were taken over and run again on this node, because a unit, a cron line or a person started them. They answer with old data, and what
-/// is written there is not in the cluster.
+/// Detects compose projects that were taken over but run again on this node, because a unit, a cron job or an operator started
+/// them. They serve old data, and writes to them do not reach the cluster.
 /// </summary>
 internal sealed class ReturnedProjects(AgentParts parts)
 {
@@ -23,7 +23,7 @@ internal sealed class ReturnedProjects(AgentParts parts)
     {
         if (_looking.IsCompleted && (_lookedAt == 0 || Stopwatch.GetElapsedTime(_lookedAt) > Pace))
         {
-            // An engine may be silent for long.
+            // Runs in the background, because the engine may hang for a long time.
             _lookedAt = Stopwatch.GetTimestamp();
             _looking = Task.Run(() => parts.TellReturned([.. Running()]), cancel);
         }
@@ -33,7 +33,7 @@ internal sealed class ReturnedProjects(AgentParts parts)
     {
         foreach (var note in _folder.Taken())
         {
-            // Somebody may have gone back to the project, and stopped the component.
+            // An operator may have stopped the component and returned to the project on purpose.
             var isWanted = parts.Session.Store.Read().State.Running.Components.GetValueOrDefault(note.Component) is { Stopped: false, Deleting: false };
             if (isWanted && Runs(note))
             {
@@ -50,7 +50,7 @@ internal sealed class ReturnedProjects(AgentParts parts)
         }
         catch (GuardException silence)
         {
-            parts.Session.Parts.Logger.LogDebug("Whether {Project} runs again is not known: {Reason}", note.Project, silence.Message);
+            parts.Session.Parts.Logger.LogDebug("Could not determine whether {Project} is running again: {Reason}", note.Project, silence.Message);
             return false;
         }
     }

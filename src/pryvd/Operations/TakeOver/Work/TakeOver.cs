@@ -3,22 +3,26 @@ using Pryvd.Guard.Containers;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Brings a compose project into the cluster, or leaves it as it was. The containers of the project and the instance never run at once: the home is closed while the project
-/// runs, and the project starts again only when the cluster has taken the component away.
+/// Moves a compose project into the cluster, or leaves it as it was. The project's containers and the instance never run at the
+/// same time: the home is closed while the project runs, and the project is restarted only after the cluster has deleted the
+/// component.
 /// </summary>
-/// <param name="copy">Copies the project's data: while it runs, or the rest once it has stopped.</param>
-/// <param name="say">Tells a person.</param>
+/// <param name="copy">Copies the project's data: while it runs (false), or the remaining changes after it has stopped
+/// (true).</param>
+/// <param name="say">Reports progress to the operator.</param>
 internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, FilledHome home, ISuccessor successor, Func<bool, Task> copy, Action<string> say)
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
 
-    /// <summary>What else would start the project.</summary>
+    /// <summary>Finds other things that would start the project.</summary>
     public ProjectStarters Starters { get; init; } = new("/");
 
-    /// <summary>Returns when the instance is healthy. When anything fails before, the project runs as it did, and the failure travels on.</summary>
-    /// <param name="note">Of a take-over that has not begun.</param>
-    /// <param name="clock">For the marker of the home.</param>
+    /// <summary>
+    /// Returns once the instance is healthy. On any failure before that, the project is restored and the exception is rethrown.
+    /// </summary>
+    /// <param name="note">The journal of a take-over that has not started yet.</param>
+    /// <param name="clock">Provides the time for the home's marker.</param>
     public async Task RunAsync(TakeOverNote note, TimeProvider clock)
     {
         home.RequireFree();
@@ -30,15 +34,15 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
             await copy(false).ConfigureAwait(false);
             await successor.PrepareAsync().ConfigureAwait(false);
             note = Reach(note, TakeOverStage.Preparing);
-            say($"makes images, networks and files ready while {note.Project} runs");
+            say($"preparing images, networks and files while {note.Project} runs");
             await successor.ApplyAsync().ConfigureAwait(false);
             note = Reach(note, TakeOverStage.Stopping);
-            say($"stops {note.Project}");
+            say($"stopping {note.Project}");
             var policies = await engine.StopAsync(note.Containers).ConfigureAwait(false);
-            say("copies what has changed since");
+            say("copying the remaining changes");
             await copy(true).ConfigureAwait(false);
 
-            // The cluster has the component already, so it may run from the moment on at which its home is open.
+            // The cluster already has the component, so it may start as soon as its home is open.
             note = Reach(note, TakeOverStage.Starting);
             home.Open();
             await successor.StartAsync().ConfigureAwait(false);
@@ -55,7 +59,10 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
         }
     }
 
-    /// <summary>Ends a take-over whose process has died: an instance that is healthy or gets so stays, and otherwise the project comes back.</summary>
+    /// <summary>
+    /// Finishes a take-over whose process has died. An instance that is or becomes healthy stays. Otherwise the project is
+    /// restored.
+    /// </summary>
     public async Task EndAsync(TakeOverNote note)
     {
         var isTaken = false;
@@ -89,15 +96,15 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
         folder.Keep(note);
         Starters.Disable(Starters.Units(note.Project, note.Folder)).ToList().ForEach(say);
         folder.Close();
-        say($"{note.Component} runs in the cluster with all data of {note.Project}. The containers of the project are stopped and stay so.");
+        say($"{note.Component} runs in the cluster with all data of {note.Project}. The containers of the project are stopped and will stay stopped.");
         if (policies.Count > 0)
         {
-            say($"The engine cannot change when {string.Join(", ", policies)} start by themselves, which may be with the machine. Remove them before its next restart.");
+            say($"The engine cannot change the restart policy of {string.Join(", ", policies)}, so they may start at boot. Remove them before the machine restarts.");
         }
 
         foreach (var line in Starters.Lines(note.Project, note.Folder))
         {
-            say($"{line} starts {note.Project} again, with old data. Take it out");
+            say($"{line} would start {note.Project} again, with old data. Remove it");
         }
     }
 
@@ -116,14 +123,14 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
 
         if (note.Stage is TakeOverStage.Stopping or TakeOverStage.Starting)
         {
-            say($"starts {note.Project} again");
+            say($"starting {note.Project} again");
             await UntilDoneAsync(() => StartAgainAsync(note)).ConfigureAwait(false);
             note = Reach(note, note.Stage == TakeOverStage.Starting ? TakeOverStage.Leaving : TakeOverStage.Preparing);
         }
 
         if (note.Stage == TakeOverStage.Preparing)
         {
-            // Nothing of it has run, so the project need not wait for that.
+            // The component has never run, so the project did not have to wait for its removal.
             await UntilDoneAsync(async () => isGone = await successor.RemoveAsync().ConfigureAwait(false)).ConfigureAwait(false);
         }
 
@@ -134,7 +141,7 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
         }
         else
         {
-            say($"no daemon runs on this node; the next one takes {note.Component} out of the cluster");
+            say($"no daemon runs on this node; when one starts, it removes {note.Component} from the cluster");
         }
     }
 
@@ -142,14 +149,14 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
     {
         if (note.Stage == TakeOverStage.Leaving && home.PutAside() is { } aside)
         {
-            say($"what the instance had is in {aside}; delete that when nobody needs it");
+            say($"the instance's data is in {aside}; delete it when you no longer need it");
         }
 
         home.Delete();
         folder.Close();
     }
 
-    /// <summary>A container that somebody was still stopping would else stop after its start.</summary>
+    /// <summary>Stops the containers first, because one that is still stopping would otherwise stop after its start.</summary>
     private async Task StartAgainAsync(TakeOverNote note)
     {
         try
@@ -164,7 +171,10 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
         (await engine.StartAsync(note.Containers).ConfigureAwait(false)).ToList().ForEach(say);
     }
 
-    /// <summary>Nobody else brings the project back, so this goes on until the cluster and the engine answer, or the process ends. Then the node's daemon begins again.</summary>
+    /// <summary>
+    /// Nothing else restores the project, so this retries until the cluster and the engine answer or the process exits. In the
+    /// latter case the node's daemon starts the recovery again.
+    /// </summary>
     private async Task UntilDoneAsync(Func<Task> step)
     {
         var said = "";
@@ -180,7 +190,7 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
                 if (failure.Message != said)
                 {
                     said = failure.Message;
-                    say($"waits, and tries again: {said}");
+                    say($"retrying: {said}");
                 }
             }
 

@@ -3,37 +3,38 @@ using Pryvd.Hosting;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Where a take-over has its note. The process that works on it holds a lock, which the kernel releases when that process ends in any way: a note without
-/// one is left, and the node's daemon has it finished. There is one at a time on a node.
+/// The folder with the journal of a take-over. The process that runs the take-over holds a lock, which the kernel releases
+/// however the process exits. A journal without a lock is abandoned, and the node's daemon has it finished. A node runs one
+/// take-over at a time.
 /// </summary>
 /// <param name="data">The node's data folder.</param>
 internal sealed class TakeOverFolder(string data)
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
-    /// <summary>What copies have to know; nobody needs it afterwards.</summary>
+    /// <summary>Working files of the copies, which are not needed afterwards.</summary>
     public string Work => $"{data}/take-over/work";
 
-    /// <summary>What was said, also to a terminal that was lost.</summary>
+    /// <summary>The progress messages, which are kept even if the terminal is lost.</summary>
     public string Log => $"{data}/take-over/log";
 
     public string Note => $"{data}/take-over/note";
 
-    /// <summary>Has the last note of each project that was taken over.</summary>
+    /// <summary>Holds the final journal of each project that was taken over.</summary>
     private string Former => $"{data}/take-over/taken";
 
     private string Lock => $"{data}/take-over/lock";
 
-    /// <summary>Null while another process works on one.</summary>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Returns null while another process holds the lock.</summary>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public LockFile? TryTake()
     {
         Directory.CreateDirectory(Path.GetDirectoryName(Lock)!, OwnerOnly);
         return LockFile.TryTake(Lock, out _);
     }
 
-    /// <summary>Whether there is a note that nobody works on.</summary>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Whether there is a journal that no process is working on.</summary>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public bool IsLeft()
     {
         if (!File.Exists(Note))
@@ -45,20 +46,20 @@ internal sealed class TakeOverFolder(string data)
         return taken is not null;
     }
 
-    /// <summary>The project is not to run any more.</summary>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Records that the project was taken over and must not run again.</summary>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public void Keep(TakeOverNote note)
     {
         Directory.CreateDirectory(Former, OwnerOnly);
         note.Write($"{Former}/{Uri.EscapeDataString(note.Project)}");
     }
 
-    /// <summary>The projects that are not to run any more.</summary>
-    /// <exception cref="IOException">A note cannot be read.</exception>
+    /// <summary>Returns the projects that were taken over and must not run again.</summary>
+    /// <exception cref="IOException">A journal cannot be read.</exception>
     public IEnumerable<TakeOverNote> Taken() => Directory.Exists(Former) ? Directory.EnumerateFiles(Former).Select(TakeOverNote.Read) : [];
 
-    /// <summary>The take-over has come to an end.</summary>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <summary>Deletes the journal and working files of a finished take-over.</summary>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public void Close()
     {
         DurableFile.Delete(Note);

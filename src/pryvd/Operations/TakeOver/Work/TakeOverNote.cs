@@ -4,17 +4,19 @@ using Pryvd.Hosting;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>How far a take-over is, on the disk before each step, so that whoever finds it can bring the project back.</summary>
-/// <param name="Project">Its name in compose.</param>
-/// <param name="Component">That takes its place.</param>
-/// <param name="Engine">Socket of the engine that has the project.</param>
+/// <summary>
+/// The progress of a take-over. It is written to disk before each step, so that a later process can restore the project.
+/// </summary>
+/// <param name="Project">The compose project name.</param>
+/// <param name="Component">The component that replaces the project.</param>
+/// <param name="Engine">Socket of the engine that runs the project.</param>
 internal sealed partial record TakeOverNote(string Project, string Component, string Engine, TakeOverStage Stage, IReadOnlyList<ProjectContainer> Containers)
 {
-    /// <summary>Where compose was started; empty where that is not known.</summary>
+    /// <summary>The folder in which compose was started, or empty if unknown.</summary>
     [JsonIgnore]
     public string Folder => Containers.Select(container => container.Folder).FirstOrDefault(folder => folder?.Length > 0) ?? "";
 
-    /// <exception cref="IOException">It cannot be read.</exception>
+    /// <exception cref="IOException">The journal cannot be read.</exception>
     public static TakeOverNote Read(string path)
     {
         try
@@ -23,11 +25,11 @@ internal sealed partial record TakeOverNote(string Project, string Component, st
         }
         catch (JsonException damage)
         {
-            throw new IOException($"{path} cannot be read: {damage.Message} Look with 'docker ps -a' whether the project that it names runs, start it if not, and delete the file.");
+            throw new IOException($"{path} cannot be read: {damage.Message} Check with 'docker ps -a' whether the project named in it is running, start it if not, and delete the file.");
         }
     }
 
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public void Write(string path) => DurableFile.Write(path, JsonSerializer.SerializeToUtf8Bytes(this, TakeOverFormat.Default.TakeOverNote), UnixFileMode.UserRead | UnixFileMode.UserWrite);
 
     [JsonSerializable(typeof(TakeOverNote))]
@@ -36,10 +38,10 @@ internal sealed partial record TakeOverNote(string Project, string Component, st
 
 internal enum TakeOverStage
 {
-    /// <summary>The project runs, and its data is copied.</summary>
+    /// <summary>The project is running, and its data is being copied.</summary>
     Copying,
 
-    /// <summary>Containers of it may have stopped. The cluster has the component, whose home is closed.</summary>
+    /// <summary>Some of the project's containers may have stopped. The cluster has the component, whose home is closed.</summary>
     Stopping,
 
     /// <summary>The cluster may run the component.</summary>

@@ -5,7 +5,10 @@ using Pryvd.Model;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>A hook that writes to a file or reads from it. What goes wrong with the file kills the hook, which would take half of it for the whole.</summary>
+/// <summary>
+/// Pipes a hook's output to a file, or a file to its input. A file error kills the hook, which would otherwise treat partial data
+/// as complete.
+/// </summary>
 internal sealed class JoinedFile(IDriver driver, FileStream file)
 {
     private const int BufferBytes = 256 << 10;
@@ -13,9 +16,9 @@ internal sealed class JoinedFile(IDriver driver, FileStream file)
     private readonly byte[] _buffer = new byte[BufferBytes];
     private IOException? _broken;
 
-    /// <summary>Keeps what the hook writes.</summary>
-    /// <exception cref="WorkException">The hook says that it failed.</exception>
-    /// <exception cref="IOException">It was killed, or there is no room.</exception>
+    /// <summary>Writes the hook's output to the file.</summary>
+    /// <exception cref="WorkException">The hook exited with an error.</exception>
+    /// <exception cref="IOException">The hook was killed, or the disk is full.</exception>
     public Task FillAsync(string name, BoundedCommand hook, CancellationToken cancel) => RunAsync(name, hook, (_, _) => Task.CompletedTask, async (output, life) =>
     {
         for (int read; (read = await output.ReadAsync(_buffer, life.Token).ConfigureAwait(false)) > 0;)
@@ -24,9 +27,9 @@ internal sealed class JoinedFile(IDriver driver, FileStream file)
         }
     }, cancel);
 
-    /// <summary>Gives the hook what is in the file.</summary>
-    /// <exception cref="WorkException">The hook says that it failed.</exception>
-    /// <exception cref="IOException">It was killed, or the file cannot be read.</exception>
+    /// <summary>Feeds the file to the hook.</summary>
+    /// <exception cref="WorkException">The hook exited with an error.</exception>
+    /// <exception cref="IOException">The hook was killed, or the file cannot be read.</exception>
     public Task GiveAsync(string name, BoundedCommand hook, CancellationToken cancel) => RunAsync(name, hook, async (input, life) =>
     {
         for (int read; (read = await OnFileAsync(() => file.ReadAsync(_buffer, life.Token).AsTask(), life).ConfigureAwait(false)) > 0;)
@@ -44,8 +47,8 @@ internal sealed class JoinedFile(IDriver driver, FileStream file)
             if (end.ExitCode != 0)
             {
                 var words = end.LastWords.Length > 0 ? $": {end.LastWords}" : "";
-                throw end.ExitCode is { } code ? new WorkException($"hook {name} ended with exit code {code}{words}")
-                    : new IOException($"hook {name} did not end within {hook.Timeout.TotalSeconds:0.#} s and was killed{words}");
+                throw end.ExitCode is { } code ? new WorkException($"hook {name} exited with code {code}{words}")
+                    : new IOException($"hook {name} did not finish within {hook.Timeout.TotalSeconds:0.#} s and was killed{words}");
             }
         }
         catch (OperationCanceledException) when (_broken is not null)
@@ -58,7 +61,7 @@ internal sealed class JoinedFile(IDriver driver, FileStream file)
     {
         if (new DriveInfo(file.Name).AvailableFreeSpace < RoomWatch.Kept + count)
         {
-            throw new IOException($"there is no room on the disk of {file.Name}, of which {Quantities.Show(RoomWatch.Kept)} are left to this node");
+            throw new IOException($"not enough free space on the disk of {file.Name}; {Quantities.Show(RoomWatch.Kept)} is reserved for this node");
         }
 
         await file.WriteAsync(_buffer.AsMemory(0, count), cancel).ConfigureAwait(false);

@@ -13,8 +13,9 @@ using Actor = Pryvd.Model.Actor;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Tells the cluster of users whom instances on this node took by themselves, as their hook <c>users</c> lists them. Whom the cluster knows already stays
-/// where it is, so no component can claim the users of another instance. Nor is somebody new who has left, and came back with an older copy of the data.
+/// Registers the users that instances on this node have created themselves, as listed by their hook <c>users</c>. Users that the
+/// cluster already knows are not moved, so no instance can claim the users of another. A removed user who reappears in an older
+/// copy of the data is not registered either.
 /// </summary>
 internal sealed class RegisteredUsers(AgentParts parts)
 {
@@ -23,10 +24,12 @@ internal sealed class RegisteredUsers(AgentParts parts)
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
-    /// <summary>So many names put off the next list by a second: a million users are listed about every quarter of an hour.</summary>
+    /// <summary>
+    /// Each batch of this many names delays the next listing by a second, so a million users are listed about every 15 minutes.
+    /// </summary>
     private const int NamesASecond = 1_000;
 
-    /// <summary>When each is asked again.</summary>
+    /// <summary>The time of each instance's next listing.</summary>
     private readonly Dictionary<InstanceId, long> _due = [];
 
     private readonly Dictionary<InstanceId, string> _problems = [];
@@ -47,7 +50,7 @@ internal sealed class RegisteredUsers(AgentParts parts)
     private List<Assignment> Listing() => State.Nodes.Find(parts.Self.Node) is not { } self ? []
         : [.. State.Running.Assignments.All.Where(held => held.Node == self.Id && held.Spec.Hooks.ContainsKey(HookNames.Users) && held.Role != InstanceRole.Follower && RouteTable.IsServing(State, held, self))];
 
-    /// <summary>What fails is tried again the next time; each problem is logged once.</summary>
+    /// <summary>A failure is retried at the next poll. Each distinct error is logged once.</summary>
     private async Task TryAsync(Assignment held, CancellationToken cancel)
     {
         string? problem;
@@ -66,7 +69,7 @@ internal sealed class RegisteredUsers(AgentParts parts)
 
         if (problem is not null && _problems.GetValueOrDefault(held.Instance) != problem)
         {
-            parts.Session.Parts.Logger.LogWarning("New users of {Instance} are not known to the cluster: {Problem}", held.Instance, problem);
+            parts.Session.Parts.Logger.LogWarning("Could not register the new users of {Instance} with the cluster: {Problem}", held.Instance, problem);
         }
 
         _problems[held.Instance] = problem ?? "";
@@ -105,11 +108,13 @@ internal sealed class RegisteredUsers(AgentParts parts)
         return problem;
     }
 
-    /// <summary>What cannot be a user's name here is left out.</summary>
+    /// <summary>Invalid user names are skipped.</summary>
     private bool IsNew(Assignment held, string name) =>
         UserName.Parse(name, out _) is { } user && parts.Session.Store.Users.At(held.Instance.Component, user.Key) is null;
 
-    /// <summary>Those who were removed after the component began to list its users: it may have named them before.</summary>
+    /// <summary>
+    /// Returns the users that were removed after the listing started. The hook may have listed them before their removal.
+    /// </summary>
     private HashSet<string> GoneSince(string seen, string component) =>
         State.Running.Assignments.Of(component).SelectMany(other => parts.Session.Store.Users.Former(other.Instance.First, seen)).Select(user => user.Key).ToHashSet(StringComparer.Ordinal);
 

@@ -7,8 +7,9 @@ using Pryvd.Model.Components;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Notes in the homes of instances that run who has left them, so that each copy of a home knows whom it may have. A node that was away while somebody was removed
-/// may hear of it only when the instance runs again: then it deletes the data now.
+/// Records in the home of each running instance which users have been removed, so that every copy of a home shows which users it
+/// may contain. A node that was down during a removal may learn of it only after the instance has started again, and then deletes
+/// the data here.
 /// </summary>
 internal sealed class SettledHomes(AgentParts parts)
 {
@@ -17,10 +18,12 @@ internal sealed class SettledHomes(AgentParts parts)
     private readonly FormerUsers _former = FormerUsers.Of(parts);
     private readonly Dictionary<InstanceId, string> _problems = [];
 
-    /// <summary>How many people each instance had when that was noted in its home.</summary>
+    /// <summary>Each instance's user count when it was last recorded in its home.</summary>
     private readonly Dictionary<InstanceId, long> _people = [];
 
-    /// <summary>Who lives where, and what runs, when nothing was left to do; without a change there still is not.</summary>
+    /// <summary>
+    /// The users and running instances at the last time when there was nothing to do. There is no new work until they change.
+    /// </summary>
     private object? _seen;
 
     public PeriodicTask Periodic => new("the tracking of removed users", Pace, RunOnceAsync) { DelaysFirstRun = true };
@@ -35,7 +38,7 @@ internal sealed class SettledHomes(AgentParts parts)
         }
     }
 
-    /// <returns>Whether all that there is to note is noted.</returns>
+    /// <returns>Whether everything has been recorded.</returns>
     private async Task<bool> LookAsync(ClusterState state, CancellationToken cancel)
     {
         var isDone = true;
@@ -45,7 +48,7 @@ internal sealed class SettledHomes(AgentParts parts)
             isDone &= problem is "";
             if (problem is { Length: > 0 } && _problems.GetValueOrDefault(held.Instance) != problem)
             {
-                parts.Session.Parts.Logger.LogWarning("People who have left {Instance} may be in its data: {Problem}", held.Instance, problem);
+                parts.Session.Parts.Logger.LogWarning("The data of {Instance} may still contain removed users: {Problem}", held.Instance, problem);
             }
 
             _problems[held.Instance] = problem ?? "";
@@ -54,11 +57,11 @@ internal sealed class SettledHomes(AgentParts parts)
         return isDone;
     }
 
-    /// <summary>A copy that follows has the people whom its primary has, and that one is free of others while it serves.</summary>
+    /// <summary>A follower has the same users as its primary, and a serving primary contains no removed users.</summary>
     private static bool IsLed(ClusterState state, Assignment held) => held.Role != InstanceRole.Follower
         || (state.Running.Assignments.PrimaryOf(held.Instance) is { } primary && state.Nodes.Find(primary.Node) is { } node && RouteTable.IsServing(state, primary, node));
 
-    /// <returns>What went wrong; empty when all is settled, and null while that takes time.</returns>
+    /// <returns>An error message, an empty string if everything is settled, or null while the work is in progress.</returns>
     private async Task<string?> TryAsync(Assignment held, long people, CancellationToken cancel)
     {
         try

@@ -13,15 +13,19 @@ using Pryvd.Model.Users;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// What this node does for backups of single users (S5). The hooks of the component write a user's data to a file, which restic keeps, and read it from
-/// there. Files of a job are in a folder of its own until it is over, so a daemon that begins anew goes on with them.
+/// This node's part of backups of single users (S5). The component's hooks export a user's data to a file, which restic stores,
+/// and import it from there. A job's files stay in their own folder until the job has finished, so a restarted daemon can
+/// continue with them.
 /// </summary>
 internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
 {
-    /// <summary>What an export wrote, in the folders user/COMPONENT/NAME of a backup.</summary>
+    /// <summary>The exported data, in the folder user/COMPONENT/NAME of a backup.</summary>
     private const string DataFile = "data";
 
-    /// <summary>Beside it: whose data it is, as <see cref="User.Given"/>. A name may be given to somebody else later.</summary>
+    /// <summary>
+    /// The file next to the data that identifies its owner by <see cref="User.Given"/>, because a name can be reused by another
+    /// user later.
+    /// </summary>
     private const string GivenFile = "given";
 
     private const int MostSaid = 64 << 10;
@@ -32,7 +36,7 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
 
     public IEnumerable<WorkKind> Kinds => new[] { JobWork.UserSave, JobWork.UserFetch, JobWork.UserPut, JobWork.UserBack }.Select(action => new WorkKind(action, RunAsync));
 
-    /// <returns>What people have to know.</returns>
+    /// <returns>The result message for the job.</returns>
     private async Task<string> RunAsync(WorkAsk ask, CancellationToken cancel)
     {
         var (job, work) = (ask.Job, ask.Work);
@@ -42,20 +46,28 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
             return await SaveAsync(job.Id, work.Command, cancel).ConfigureAwait(false);
         }
 
-        var move = UserRestoreJob.Read(job) ?? throw new WorkException($"job {job.Id} restores no user");
+        var move = UserRestoreJob.Read(job) ?? throw new WorkException($"job {job.Id} is not a user restore");
         if (work.Action == JobWork.UserFetch)
         {
             await ResticAsync(new BackupOrder { Action = BackupOrder.Fetch, Copy = UserRestoreJob.CopyOf(job), Target = FolderOf(job.Id, "fetched") }, "/", cancel).ConfigureAwait(false);
-            return !File.Exists(Fetched(job, move)) ? throw new WorkException($"it is not the data of {move.User}")
-                : job.Kind != UserRestoreJob.Verification.Name && IsOfAnother(job, move) ? throw new WorkException($"it is the data of somebody who was called {move.User} before the name was given anew. To bring that one back, first remove the present {move.User}")
-                : "";
+            if (!File.Exists(Fetched(job, move)))
+            {
+                throw new WorkException($"it is not the data of {move.User}");
+            }
+
+            if (job.Kind != UserRestoreJob.Verification.Name && IsOfAnother(job, move))
+            {
+                throw new WorkException($"it is the data of an earlier user who was also called {move.User}. To restore that user, first remove the current {move.User}");
+            }
+
+            return "";
         }
 
         using var turn = await parts.Turns.EnterAsync(move.To, move.User, cancel).ConfigureAwait(false);
         return work.Action == JobWork.UserPut ? await PutAsync(job, move, cancel).ConfigureAwait(false) : await TakeBackAsync(job, move, cancel).ConfigureAwait(false);
     }
 
-    /// <summary>Deletes what jobs that are over had here.</summary>
+    /// <summary>Deletes the files of finished jobs.</summary>
     public static void Tidy(AgentPaths paths, ClusterState state)
     {
         foreach (var folder in Directory.Exists(paths.UserBackups) ? Directory.GetDirectories(paths.UserBackups) : [])
@@ -70,9 +82,9 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
     private async Task<string> SaveAsync(long job, string name, CancellationToken cancel)
     {
         var user = BackupJob.UserOf(name) is var (component, key) ? parts.Session.Store.Users.At(component, key) : null;
-        var (move, folder) = user is null ? throw new WorkException("nobody knows the user any more") : (new UserMove(user.Name, user.Instance, user.Instance, "", IsLast: false), FolderOf(job, "saved"));
+        var (move, folder) = user is null ? throw new WorkException("the user no longer exists") : (new UserMove(user.Name, user.Instance, user.Instance, "", IsLast: false), FolderOf(job, "saved"));
 
-        // Nothing of another user, or of an attempt before.
+        // Remove leftovers of another user or an earlier attempt.
         CopyStore.Delete(folder);
         using (await parts.Turns.EnterAsync(move.From, move.User, cancel).ConfigureAwait(false))
         {
@@ -86,11 +98,14 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
     {
         var said = await HasFormerAsync(job, move, cancel).ConfigureAwait(false) ? await KeepAsync(move, FolderOf(job.Id, "former"), cancel).ConfigureAwait(false) : "";
         await ImportAsync(move, Fetched(job, move), cancel).ConfigureAwait(false);
-        return said.Length == 0 ? "" : $"; what was there before is saved: {said}";
+        return said.Length == 0 ? "" : $"; the previous data was backed up: {said}";
     }
 
-    /// <summary>From the freeze on the user writes nothing, so nothing is lost before the backup takes the place of this.</summary>
-    /// <returns>Whether the instance has anything of the user. Only of one whom the cluster does not know it may have nothing.</returns>
+    /// <summary>
+    /// Freezes the user and exports the current data. The user cannot write after the freeze, so nothing is lost before the
+    /// backup replaces it.
+    /// </summary>
+    /// <returns>Whether the instance has data of the user. It may have none only if the user is unknown to the cluster.</returns>
     private async Task<bool> HasFormerAsync(Job job, UserMove move, CancellationToken cancel)
     {
         var (former, nothing, mayLack) = (Former(job, move), Nothing(job), UserRestoreJob.MayLack(job));
@@ -100,7 +115,7 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
         }
         catch (WorkException) when (mayLack)
         {
-            // There may be nobody to freeze, and nobody who is not known is sent here to write.
+            // There may be no user to freeze, and an unknown user is not routed here to write.
         }
 
         if (File.Exists(former) || File.Exists(nothing))
@@ -120,17 +135,23 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
         }
     }
 
-    /// <summary>Deletes only what came from the backup.</summary>
+    /// <summary>Undoes the import. Only data that came from the backup is deleted.</summary>
     private async Task<string> TakeBackAsync(Job job, UserMove move, CancellationToken cancel)
     {
-        await (File.Exists(Former(job, move)) ? ImportAsync(move, Former(job, move), cancel)
-            : File.Exists(Nothing(job)) ? _hooks.RunNowAsync(move, move.To, HookNames.Delete, cancel)
-            : Task.CompletedTask).ConfigureAwait(false);
+        if (File.Exists(Former(job, move)))
+        {
+            await ImportAsync(move, Former(job, move), cancel);
+        }
+        else if (File.Exists(Nothing(job)))
+        {
+            await _hooks.RunNowAsync(move, move.To, HookNames.Delete, cancel);
+        }
+
         await _hooks.RunNowAsync(move, move.To, HookNames.Thaw, cancel).ConfigureAwait(false);
         return "";
     }
 
-    /// <summary>The file has its name only when it is whole.</summary>
+    /// <summary>The file gets its final name only when it is complete.</summary>
     private async Task ExportAsync(UserMove move, string path, CancellationToken cancel)
     {
         DurableFile.CreateFolder(Path.GetDirectoryName(path)!);
@@ -173,13 +194,13 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
         return ResticAsync(programs.Saving(SubjectOf(move), generation, SubjectOf(move)), folder, cancel);
     }
 
-    /// <returns>The last line, which says what came of it.</returns>
+    /// <returns>The last line of the output, which holds the result.</returns>
     private async Task<string> ResticAsync(BackupOrder order, string folder, CancellationToken cancel)
     {
         var (command, environment) = await programs.OfAsync(order, cancel).ConfigureAwait(false);
         var program = new BoundedCommand(command, Login.Concat(environment).ToDictionary(StringComparer.Ordinal), folder) { Driver = parts.Driver, Timeout = Longest, MaxOutput = MostSaid };
         var outcome = await program.RunAsync(cancel).ConfigureAwait(false);
-        var said = outcome.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).LastOrDefault() ?? "restic was ended";
+        var said = outcome.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).LastOrDefault() ?? "restic was killed";
         return outcome.ExitCode == 0 ? said : throw new WorkException(said);
     }
 
@@ -187,7 +208,7 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
 
     private string Former(Job job, UserMove move) => FileIn(FolderOf(job.Id, "former"), move);
 
-    /// <summary>Is there when the instance had nothing of the user.</summary>
+    /// <summary>A marker file that exists if the instance had no data of the user.</summary>
     private string Nothing(Job job) => FolderOf(job.Id, "nothing");
 
     private string FolderOf(long job, string what) => string.Create(CultureInfo.InvariantCulture, $"{parts.Self.Paths.UserBackups}/{job}/{what}");

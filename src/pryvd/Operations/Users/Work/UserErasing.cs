@@ -9,13 +9,13 @@ using Pryvd.Model.Jobs;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>What this node does to delete all data of a user, beside the hooks of the component.</summary>
+/// <summary>This node's part of erasing a user, other than running the component's hooks.</summary>
 internal sealed class UserErasing(AgentParts parts, BackupPrograms programs)
 {
-    /// <summary>Before what was deleted.</summary>
+    /// <summary>Marks the result lines for deleted items.</summary>
     private const char Gone = UserEraseJob.Gone;
 
-    /// <summary>For the rounds of a standby. They go on after it.</summary>
+    /// <summary>How long to wait for the rounds of a standby. They continue after the timeout.</summary>
     private static readonly TimeSpan StandbyPatience = TimeSpan.FromMinutes(2);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
@@ -55,8 +55,8 @@ internal sealed class UserErasing(AgentParts parts, BackupPrograms programs)
         return $"{lines[0]}\n{Remember(ask, lines[1..])}";
     }
 
-    /// <summary>Cleans what this node has beside the homes of these instances, or in place of them, and of the user alone.</summary>
-    /// <returns>One thing a line: what was deleted after a plus, and what is left after the time at which it ends.</returns>
+    /// <summary>Cleans this node's other copies of the instances' homes, and its files of the user alone.</summary>
+    /// <returns>One item per line: deleted items after a plus sign, and remaining items after their expiry time.</returns>
     private async Task<string> CleanAsync(WorkAsk ask, CancellationToken cancel)
     {
         if (NextPage(ask) is { } page)
@@ -66,7 +66,7 @@ internal sealed class UserErasing(AgentParts parts, BackupPrograms programs)
 
         foreach (var folder in Directory.Exists(parts.Self.Paths.UserBackups) ? Directory.GetDirectories(parts.Self.Paths.UserBackups).SelectMany(Directory.GetDirectories).Select(folder => $"{folder}/{UserEraseJob.SubjectOf(ask.Job)}").Where(Directory.Exists) : [])
         {
-            // On its way to a backup or from one. No such job works on the user now.
+            // Temporary files of a backup or restore. No such job is working on the user now.
             CopyStore.Delete(folder);
         }
 
@@ -91,20 +91,20 @@ internal sealed class UserErasing(AgentParts parts, BackupPrograms programs)
         ]);
     }
 
-    /// <summary>Nobody can take one user out of what programs print.</summary>
+    /// <summary>A single user cannot be removed from log output, so logs are only listed.</summary>
     private IEnumerable<string> Output(WorkAsk ask)
     {
         var instances = ask.Work.Command.Split(' ');
         var printed = instances.Where(name => Directory.Exists($"{parts.Self.Paths.Logs}/{name}")).ToList();
         if (printed.Count > 0)
         {
-            yield return $"0 the output of {string.Join(", ", printed)} on {parts.Self.Name}, where it names the user, until newer lines take its place";
+            yield return $"0 the output of {string.Join(", ", printed)} on {parts.Self.Name}, if it names the user, until newer lines replace it";
         }
 
         if (Directory.Exists($"{parts.Self.Paths.Data}/collected"))
         {
             var endMs = parts.Session.Time.NowMs + (long)TimeSpan.FromHours(SettingRule.LogsMaxAgeHours.Read(parts.Session.Store.Read().State.Vars)).TotalMilliseconds;
-            yield return string.Create(CultureInfo.InvariantCulture, $"{endMs} the output of instances that {parts.Self.Name} has collected, where it names the user");
+            yield return string.Create(CultureInfo.InvariantCulture, $"{endMs} the output of instances that {parts.Self.Name} has collected, if it names the user");
         }
     }
 
@@ -136,7 +136,7 @@ internal sealed class UserErasing(AgentParts parts, BackupPrograms programs)
     private static List<InstanceId> InstancesOf(WorkAsk ask) =>
     [
         .. ask.Work.Command.Split(' ')
-            .Select(name => InstanceId.TryParse(name, out var instance) ? instance : throw new WorkException($"{name} is no instance")),
+            .Select(name => InstanceId.TryParse(name, out var instance) ? instance : throw new WorkException($"{name} is not an instance")),
     ];
 
     private string? NextPage(WorkAsk ask) =>

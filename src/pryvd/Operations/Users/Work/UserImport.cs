@@ -7,15 +7,18 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>One pass of a user's data from another instance to one on this node: what export writes there is what import reads here.</summary>
-/// <param name="ask">What opens the stream for a hook of the other side.</param>
+/// <summary>
+/// One pass of a user's data from another instance to one on this node. The export hook's output there is piped to the import
+/// hook here.
+/// </summary>
+/// <param name="ask">Creates the opening message of the stream for a hook on the other side.</param>
 internal sealed class UserImport(AgentParts parts, UserHooks hooks, UserMove move, Func<string, StreamOpening> ask)
 {
     private const int MostMark = UserMove.MostMark;
 
-    /// <returns>How far the data is here, as import said.</returns>
+    /// <returns>The cursor that the import hook reported.</returns>
     /// <exception cref="WorkException">A hook failed.</exception>
-    /// <exception cref="RpcException">The other node refuses it, or does not answer.</exception>
+    /// <exception cref="RpcException">The other node rejected the request or does not answer.</exception>
     public async Task<string> RunAsync(CancellationToken cancel)
     {
         using var life = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -27,17 +30,17 @@ internal sealed class UserImport(AgentParts parts, UserHooks hooks, UserMove mov
             var end = await new JoinedProgram(program, parts.Driver).RunAsync(FeedAsync, (output, stop) => KeepAsync(output, said, stop), life.Token).ConfigureAwait(false);
             if (broken is null && end.ExitCode != 0)
             {
-                throw new WorkException($"hook import ended with exit code {end.ExitCode}: {end.LastWords}");
+                throw new WorkException($"hook import exited with code {end.ExitCode}: {end.LastWords}");
             }
         }
         catch (OperationCanceledException) when (broken is not null)
         {
-            // Said below.
+            // The export's error is thrown below.
         }
 
         return broken is null ? MarkOf(said) : throw broken;
 
-        // Half of an export would look like the whole one, so import is killed before it comes to the end of that.
+        // A partial export would look complete, so the import hook is killed before it sees the end of its input.
         async Task FeedAsync(Stream input, CancellationToken stop)
         {
             try
@@ -52,8 +55,8 @@ internal sealed class UserImport(AgentParts parts, UserHooks hooks, UserMove mov
         }
     }
 
-    /// <summary>Where the component can sum up a user's data, both sides have to say the same.</summary>
-    /// <exception cref="WorkException">They do not.</exception>
+    /// <summary>If the component has a verify hook, checks that its output is the same on both sides.</summary>
+    /// <exception cref="WorkException">The outputs differ.</exception>
     public async Task CompareAsync(CancellationToken cancel)
     {
         if (State.Running.Assignments.ServingOf(move.To)?.Spec.Hooks.ContainsKey(HookNames.Verify) != true)
@@ -75,7 +78,7 @@ internal sealed class UserImport(AgentParts parts, UserHooks hooks, UserMove mov
 
     private async Task ReadAsync(string hook, Stream into, CancellationToken cancel)
     {
-        var source = State.Running.Assignments.ServingOf(move.From) is { } held && State.Nodes.Find(held.Node) is { } found ? found : throw new WorkException($"{move.From} is on no node any more");
+        var source = State.Running.Assignments.ServingOf(move.From) is { } held && State.Nodes.Find(held.Node) is { } found ? found : throw new WorkException($"{move.From} is no longer on any node");
         using var call = parts.Session.Channels.Streams(source.Id.Value, source.Address).Join(cancellationToken: cancel);
         await call.RequestStream.WriteAsync(new StreamPiece { Opening = ask(hook) }, cancel).ConfigureAwait(false);
         await call.RequestStream.CompleteAsync().ConfigureAwait(false);
@@ -83,7 +86,7 @@ internal sealed class UserImport(AgentParts parts, UserHooks hooks, UserMove mov
             ?? throw new RpcException(new Status(StatusCode.Unavailable, $"the stream from {source.Name} was cut off"));
         if (end.ExitCode != 0)
         {
-            throw new WorkException($"hook {hook} of {move.From} ended with exit code {end.ExitCode}: {end.LastWords}");
+            throw new WorkException($"hook {hook} of {move.From} exited with code {end.ExitCode}: {end.LastWords}");
         }
     }
 

@@ -14,8 +14,9 @@ using Pryvd.Rpc;
 namespace Pryvd.Operations.Work;
 
 /// <summary>
-/// Keeps the copies of users' data that instances on this node shall have (S4): again and again it takes what is new, one copy after the other. What it
-/// began is noted on the disk, so that a copy that is not wanted any more is deleted, also after a restart.
+/// Maintains the read replicas of users' data in the instances on this node (S4), by repeatedly fetching the changes of one
+/// replica after another. Started replicas are recorded on disk, so that one that is no longer wanted is deleted even after a
+/// restart.
 /// </summary>
 internal sealed class UserReplicas(AgentParts parts, LocalStore local)
 {
@@ -25,7 +26,7 @@ internal sealed class UserReplicas(AgentParts parts, LocalStore local)
 
     private readonly UserHooks _hooks = new(parts);
 
-    /// <summary>How far each copy has the data, as long as all that it came from is the same.</summary>
+    /// <summary>The cursor of each replica. It is valid only while the replica's origin is unchanged.</summary>
     private readonly Dictionary<string, (string Origin, string Mark)> _marks = new(StringComparer.Ordinal);
 
     private readonly Dictionary<string, string> _problems = new(StringComparer.Ordinal);
@@ -52,7 +53,7 @@ internal sealed class UserReplicas(AgentParts parts, LocalStore local)
 
     private bool IsWanted(UserReplica replica) => State.UserReplicas.Find(replica.Component, replica.Key, replica.To) is not null;
 
-    /// <summary>A job that moves the user, or deletes what a move left here, has the data to itself.</summary>
+    /// <summary>A job that moves the user, or deletes the copy that a move left here, has exclusive access to the data.</summary>
     private bool IsMoving(UserReplica replica)
     {
         var (user, copy) = (UserEvent.SubjectOf(replica.Component, replica.Key), UserEvent.CopyOf(replica.Instance, replica.Key));
@@ -74,7 +75,8 @@ internal sealed class UserReplicas(AgentParts parts, LocalStore local)
 
         var touched = State.Jobs.Values.LastOrDefault(job => UserMoveJob.Read(job) is { } other && (other.To == replica.Instance || other.From == replica.Instance) && UserName.KeyOf(other.User) == replica.Key)?.Id ?? 0;
 
-        // Somebody else may have the name by now, and whatever stopped the instance or deletes for a job may have changed the copy.
+        // The name may belong to another user by now, and a restart of the instance or a job's deletion may have changed the
+        // replica.
         var origin = $"{user.Given} {user.Instance} {replica.Changed} {touched} {State.Running.Assignments.ServingOf(replica.Instance)?.Generation}";
         var mark = _marks.GetValueOrDefault(replica.Id) is { Mark: { } known } last && last.Origin == origin ? known : "";
         var move = new UserMove(replica.Name, user.Instance, replica.Instance, mark, IsLast: false) { Part = replica.Part };
@@ -82,10 +84,10 @@ internal sealed class UserReplicas(AgentParts parts, LocalStore local)
         _marks[replica.Id] = (origin, await new UserImport(parts, _hooks, move, _ => opening).RunAsync(cancel).ConfigureAwait(false));
     }
 
-    /// <summary>Unless the user lives there by now.</summary>
+    /// <summary>Deletes the replica's data, unless the instance has become the user's home.</summary>
     private async Task DeleteAsync(UserReplica replica, CancellationToken cancel)
     {
-        // After a power cut the state may be from before the user came to live there.
+        // After a power failure, the local state may predate the user's move to this instance.
         if (await parts.Session.ReadIndexAsync().WaitAsync(cancel).ConfigureAwait(false) is null)
         {
             return;
@@ -107,7 +109,7 @@ internal sealed class UserReplicas(AgentParts parts, LocalStore local)
         Write();
     }
 
-    /// <summary>What fails is tried again the next time; each problem is logged once.</summary>
+    /// <summary>A failure is retried at the next poll. Each distinct error is logged once.</summary>
     private async Task TryAsync(UserReplica replica, Func<Task> work, CancellationToken cancel)
     {
         var problem = "";

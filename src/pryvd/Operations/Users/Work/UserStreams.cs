@@ -5,7 +5,9 @@ using Pryvd.Rpc;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>The data of a user for a node to which it moves or that keeps a copy, and what the component says of that data.</summary>
+/// <summary>
+/// Streams a user's data, or the output of the verify hook, to a node that the user moves to or that holds a replica.
+/// </summary>
 internal static class UserStreams
 {
     public static readonly StreamKind Export = new(HookNames.Export, (ask, cancel) => PrepareAsync(ask, Moved(ask), HookNames.Export, cancel));
@@ -14,7 +16,7 @@ internal static class UserStreams
 
     public static readonly StreamKind Replica = new(UserMove.Replica, (ask, cancel) => PrepareAsync(ask, Copied(ask), HookNames.Export, cancel)) { IsForJobs = false };
 
-    /// <summary>For people, to whom the data belongs.</summary>
+    /// <summary>Exports the data for an operator, who hands it to the user.</summary>
     public static readonly StreamKind Given = new(UserMove.Given, (ask, cancel) => PrepareAsync(ask, Wanted(ask), HookNames.Export, cancel)) { IsForJobs = false };
 
     private static async Task<BoundedCommand> PrepareAsync(StreamAsk ask, UserMove move, string hook, CancellationToken cancel)
@@ -22,7 +24,8 @@ internal static class UserStreams
         var hooks = new UserHooks(ask.Parts);
         try
         {
-            // Whether it shall freeze is read anew when it is the hook's turn: a job that is cancelled has thawed the user by then.
+            // The need to freeze is checked again under the user's lock, because a cancelled job has already thawed the user by
+            // then.
             await (move.IsLast ? hooks.RunAsync(move, move.From, HookNames.Freeze, () => IsLast(ask), cancel) : Task.CompletedTask).ConfigureAwait(false);
             return await hooks.PrepareAsync(move, move.From, hook, cancel).ConfigureAwait(false);
         }
@@ -36,24 +39,29 @@ internal static class UserStreams
 
     private static UserMove Moved(StreamAsk ask) => UserMoveJob.Read(ask.Job) is { } move && ask.State.Running.Assignments.ServingOf(move.To)?.Node == ask.Caller
         ? move
-        : throw Errors.Conflict($"Job {ask.Job.Id} moves no user to node {ask.Caller}.");
+        : throw Errors.Conflict($"Job {ask.Job.Id} does not move a user to node {ask.Caller}.");
 
-    /// <summary>Nodes whose people may only look get nobody's data.</summary>
+    /// <summary>Read-only nodes do not get any user's data.</summary>
     private static UserMove Wanted(StreamAsk ask)
     {
         var (component, key) = ask.Opening.Replica.Split('/') is [var first, var second] ? (first, second) : ("", "");
-        return ask.State.Nodes.Find(ask.Caller) is not { } caller || !caller.MayOperate() ? throw Errors.Conflict($"Node {ask.Caller} gets no data of users.")
-            : ask.Parts.Session.Store.Users.At(component, key) is { } user ? new UserMove(user.Name, user.Instance, user.Instance, "", IsLast: false)
-            : throw Errors.NotFound("There is no such user any more.");
+        if (ask.State.Nodes.Find(ask.Caller) is not { } caller || !caller.MayOperate())
+        {
+            throw Errors.Conflict($"Node {ask.Caller} is not allowed to read the data of users.");
+        }
+
+        return ask.Parts.Session.Store.Users.At(component, key) is { } user
+            ? new UserMove(user.Name, user.Instance, user.Instance, "", IsLast: false)
+            : throw Errors.NotFound("The user no longer exists.");
     }
 
-    /// <summary>The cluster's own record says who keeps a copy of what.</summary>
+    /// <summary>The cluster's state, not the caller, determines which node holds which replica.</summary>
     private static UserMove Copied(StreamAsk ask)
     {
         var replica = ask.State.UserReplicas.All.FirstOrDefault(replica => replica.Id == ask.Opening.Replica);
         return replica is not null && UserMove.IsMark(ask.Opening.Since) && ask.State.Running.Assignments.ServingOf(replica.Instance)?.Node == ask.Caller
             && ask.Parts.Session.Store.Users.At(replica.Component, replica.Key) is { } user
             ? new UserMove(user.Name, user.Instance, replica.Instance, ask.Opening.Since, IsLast: false) { Part = replica.Part }
-            : throw Errors.Conflict($"Node {ask.Caller} shall keep no such copy.");
+            : throw Errors.Conflict($"Node {ask.Caller} is not assigned this copy.");
     }
 }

@@ -7,7 +7,7 @@ using JobWork = Pryvd.Model.Jobs.JobWork;
 
 namespace Pryvd.Operations.Work;
 
-/// <summary>What a job that moves or restores a user wants of this node.</summary>
+/// <summary>This node's work for jobs that move or restore a user.</summary>
 internal sealed class UserWork(AgentParts parts)
 {
     private const int MostTries = 10;
@@ -26,9 +26,9 @@ internal sealed class UserWork(AgentParts parts)
         return "";
     }
 
-    private static UserMove MoveOf(Job job) => UserMoveJob.Read(job) ?? UserRestoreJob.Read(job) ?? UserEraseJob.Read(job) ?? FrozenUsers.Read(job) ?? throw new WorkException($"job {job.Id} works on no user");
+    private static UserMove MoveOf(Job job) => UserMoveJob.Read(job) ?? UserRestoreJob.Read(job) ?? UserEraseJob.Read(job) ?? FrozenUsers.Read(job) ?? throw new WorkException($"job {job.Id} is not a user job");
 
-    /// <returns>How far the data is here.</returns>
+    /// <returns>The cursor up to which this node has the data.</returns>
     private async Task<string> CopyAsync(WorkAsk ask, CancellationToken cancel)
     {
         var move = MoveOf(ask.Job);
@@ -44,7 +44,7 @@ internal sealed class UserWork(AgentParts parts)
             }
             catch (RpcException away) when (away.StatusCode == StatusCode.Unavailable && attempt < MostTries && !cancel.IsCancellationRequested)
             {
-                // Its daemon may be restarting. Import takes the same data again.
+                // The other daemon may be restarting. The import hook accepts the same data again.
                 await Task.Delay(Pause, cancel).ConfigureAwait(false);
             }
         }

@@ -5,7 +5,9 @@ using GuardRun = Pryv.Internal.V1.GuardRun;
 
 namespace Pryvd.Tests.Agent.Drivers.Containers;
 
-/// <summary>The contract, held by containers of a real engine, and what only they do (R1, R8, R11, H4).</summary>
+/// <summary>
+/// Runs the driver contract against a real container engine, and tests behavior specific to containers (R1, R8, R11, H4).
+/// </summary>
 [Trait("Category", "Containers")]
 public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, IClassFixture<EngineFixture>
 {
@@ -49,7 +51,7 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
         Assert.Equal("67108864 1500000000 50", Engine.Run("inspect", "--format", "{{.HostConfig.Memory}} {{.HostConfig.NanoCpus}} {{.HostConfig.PidsLimit}}", Containers.NameOf(order)));
     }
 
-    /// <summary>What it is mounted with may have passwords.</summary>
+    /// <summary>The volume must be removed because its mount options may contain passwords.</summary>
     [Fact]
     public async Task What_the_engine_mounts_for_a_container_goes_with_it()
     {
@@ -182,7 +184,7 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
             await DriverLab.Until("it has ended", () => !DriverLab.IsAlive(run.Pid));
             Assert.Null((await Lab.FindAsync(running))!.End);
 
-            // As the agent does, whose checks find nothing any more.
+            // The agent would also stop the run now, because its health checks fail.
             await Lab.StopAsync(running);
         }
         finally
@@ -291,7 +293,9 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
         Assert.Equal(await File.ReadAllTextAsync(input), await File.ReadAllTextAsync(output));
     }
 
-    /// <summary>A guard of version 0.2 would give them all rights on the machine, so the daemon does not ask it.</summary>
+    /// <summary>
+    /// A guard of version 0.2 would run the commands with full privileges on the host, so the daemon does not use it for them.
+    /// </summary>
     [Fact]
     public async Task While_an_older_guard_runs_the_daemon_itself_has_commands_run_in_containers()
     {
@@ -314,7 +318,7 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
         DriverLab.Signal(Engine.ServicePid, StopSignal);
         try
         {
-            // Those that do not wait any more say the same.
+            // Later commands no longer wait for the engine, and fail with the same error.
             for (var turn = 0; turn < 5; turn++)
             {
                 Assert.True((await Assert.ThrowsAsync<DriverException>(() => RunAsync(order, "echo >> $OUT/late", 500))).IsEngineSilent);
@@ -338,7 +342,7 @@ public sealed class ContainerDriverTests(EngineFixture fixture) : RunContract, I
         });
     }
 
-    /// <summary>What the engine watches the container with.</summary>
+    /// <summary>Returns the parent pid. For a container, that is the engine's monitor process.</summary>
     private static int Parent(int pid) =>
         int.Parse(File.ReadLines($"/proc/{pid}/status").Single(line => line.StartsWith("PPid:", StringComparison.Ordinal)).Split('\t')[1], System.Globalization.CultureInfo.InvariantCulture);
 

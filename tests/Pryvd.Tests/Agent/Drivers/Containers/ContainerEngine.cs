@@ -4,15 +4,15 @@ using System.Net.Sockets;
 namespace Pryvd.Tests.Agent.Drivers.Containers;
 
 /// <summary>
-/// A container engine of its own, with its images and containers in a folder of its own, so that the machine's engine is left alone. It is podman, or docker where
-/// PRYVD_DOCKER names a folder with its programs.
+/// A private container engine that keeps its images and containers in a temporary folder, so that the machine's engine is not
+/// touched. Uses podman, or docker if PRYVD_DOCKER names the folder of its executables.
 /// </summary>
 public abstract class ContainerEngine : IDisposable
 {
-    /// <summary>Where it takes the ranges of its networks from: few, so that tests see what happens without any.</summary>
+    /// <summary>Address pool for container networks. It is small so that tests can exhaust it.</summary>
     protected const string Ranges = "10.91.0.0/22";
 
-    /// <summary>What each network takes of that.</summary>
+    /// <summary>Prefix length of each network in the pool.</summary>
     protected const int RangeBits = 24;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -20,8 +20,9 @@ public abstract class ContainerEngine : IDisposable
     private readonly string? _space;
     private Process? _service;
 
-    /// <param name="disk">MiB that its images and containers may take; null for what the machine has.</param>
-    /// <param name="isApart">Whether it has a network of its own, where it may make networks for containers and open ports.</param>
+    /// <param name="disk">Disk limit for images and containers, in MiB; null for no limit.</param>
+    /// <param name="isApart">Whether the engine runs in its own network namespace, where it may create container networks and
+    /// open ports.</param>
     protected ContainerEngine(int? disk, bool isApart)
     {
         if (disk is not null)
@@ -38,23 +39,35 @@ public abstract class ContainerEngine : IDisposable
         }
     }
 
-    /// <summary>Why tests with containers are skipped on this machine; null when they run.</summary>
-    public static string? WhyNot =>
-        Environment.GetEnvironmentVariable("PRYVD_REQUIRE_ALL") == "1" || Docker.Programs is not null ? null
-        : Environment.UserName != "root" ? "containers take root"
-        : !Podman.IsThere || !File.Exists(TinyImage.Busybox) ? "podman, runc or a static busybox is missing: tests/install-clients.sh installs them"
-        : null;
+    /// <summary>The reason why container tests are skipped on this machine, or null if they can run.</summary>
+    public static string? WhyNot
+    {
+        get
+        {
+            if (Environment.GetEnvironmentVariable("PRYVD_REQUIRE_ALL") == "1" || Docker.Programs is not null)
+            {
+                return null;
+            }
+
+            if (Environment.UserName != "root")
+            {
+                return "containers require root";
+            }
+
+            return !Podman.IsThere || !File.Exists(TinyImage.Busybox) ? "podman, runc or a static busybox is missing: tests/install-clients.sh installs them" : null;
+        }
+    }
 
     public string Socket => Path.Combine(Folder, "s");
 
-    /// <summary>The folder of its images and containers.</summary>
+    /// <summary>The folder that holds the engine's images and containers.</summary>
     public string Images => Path.Combine(Folder, "root");
 
     public int ServicePid => _service!.Id;
 
     protected bool IsApart => _space is not null;
 
-    /// <summary>The command that removes a running container at once.</summary>
+    /// <summary>Arguments of the command that removes a running container immediately.</summary>
     protected abstract string[] Removal { get; }
 
     protected string Folder { get; } = Directory.CreateTempSubdirectory("pryvd-engine-").FullName;
@@ -68,7 +81,7 @@ public abstract class ContainerEngine : IDisposable
         return engine;
     }
 
-    /// <summary>Starts the service that answers on the socket.</summary>
+    /// <summary>Starts the service that listens on the socket.</summary>
     public void Start()
     {
         _service = Process.Start(Apart(Service()))!;
@@ -80,7 +93,7 @@ public abstract class ContainerEngine : IDisposable
         }
     }
 
-    /// <summary>Ends the service, and containerd with it. Its containers go on.</summary>
+    /// <summary>Kills the service, including containerd. The containers keep running.</summary>
     public void Stop()
     {
         _service!.Kill(entireProcessTree: true);
@@ -89,16 +102,16 @@ public abstract class ContainerEngine : IDisposable
         Clean();
     }
 
-    /// <summary>Runs a command of the engine as somebody at the machine would; what it said.</summary>
+    /// <summary>Runs a command of the engine's CLI, as an operator would, and returns its output.</summary>
     public string Run(params string[] arguments) => Output(Apart(Client(arguments)));
 
-    /// <summary>Runs a program in the network of the engine; what it said.</summary>
+    /// <summary>Runs a program in the engine's network namespace and returns its output.</summary>
     public string Beside(params string[] command) => Output(Apart(new ProcessStartInfo(command[0], command[1..])));
 
-    /// <summary>Starts a program in the network of the engine.</summary>
+    /// <summary>Starts a program in the engine's network namespace.</summary>
     public Process Begin(params string[] command) => Process.Start(Apart(new ProcessStartInfo(command[0], command[1..])))!;
 
-    /// <summary>Removes a container by hand, whatever it does.</summary>
+    /// <summary>Force-removes a container with the engine's CLI.</summary>
     public void Remove(string container) => Run([.. Removal, container]);
 
     public void Dispose()
@@ -124,15 +137,15 @@ public abstract class ContainerEngine : IDisposable
         GC.SuppressFinalize(this);
     }
 
-    /// <summary>What answers on the socket until it is killed.</summary>
+    /// <summary>Returns the command of the service, which listens on the socket until it is killed.</summary>
     protected abstract ProcessStartInfo Service();
 
-    /// <summary>Loses what it keeps only until the machine is started anew. It must be stopped.</summary>
+    /// <summary>Deletes the runtime state that a reboot would clear. The engine must be stopped.</summary>
     public virtual void Forget()
     {
     }
 
-    /// <summary>Removes what a killed service leaves that would stop the next one.</summary>
+    /// <summary>Removes leftovers of a killed service that would prevent the next one from starting.</summary>
     protected virtual void Clean()
     {
     }

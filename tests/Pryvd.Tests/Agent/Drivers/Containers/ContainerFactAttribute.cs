@@ -1,6 +1,6 @@
 namespace Pryvd.Tests.Agent.Drivers.Containers;
 
-/// <summary>A test that runs containers, skipped with the reason where the machine cannot.</summary>
+/// <summary>Marks a test that runs containers. The test is skipped, with a reason, if the machine cannot run them.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class ContainerFactAttribute : FactAttribute
 {

@@ -6,7 +6,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Drivers.Containers;
 
-/// <summary>Containers under a real guard and a real engine. The lab's folder has the same path in them.</summary>
+/// <summary>
+/// Runs containers under a real guard and a real engine. The lab's folder is mounted at the same path inside them.
+/// </summary>
 public sealed class ContainerLab(ContainerEngine engine, string image) : GuardLab
 {
     protected override Driver Kind => Model.Components.Driver.Container;
@@ -21,7 +23,7 @@ public sealed class ContainerLab(ContainerEngine engine, string image) : GuardLa
         Container = new ContainerOrder("", "", []) { Engine = engine.Socket, Image = image, Mounts = [new ContainerMount(Folder, Folder)] },
     };
 
-    /// <summary>Returns when the container runs or has run.</summary>
+    /// <summary>Returns once the container is running or has already exited.</summary>
     public override async Task<DriverInstance> StartAsync(StartOrder order)
     {
         var started = await base.StartAsync(order);
@@ -35,12 +37,12 @@ public sealed class ContainerLab(ContainerEngine engine, string image) : GuardLa
         return started;
     }
 
-    /// <summary>What a container calls 7 has another number on the machine.</summary>
+    /// <summary>Translates the pid that the container wrote into the pid on the host.</summary>
     public override async Task<int> PidWritten(string name)
     {
         var (inside, found) = (await Written(name), 0);
 
-        // The variables of a process cannot be read while it begins another program.
+        // Retry, because the environment of a process cannot be read during exec.
         await Until($"process {inside} of the container is found", () =>
             (found = ProcessTable.WithVariable("OUT", new HashSet<string> { $"OUT={Folder}" }).Select(process => process.Pid).FirstOrDefault(pid => InsideOf(pid) == inside)) != 0);
         return found;
@@ -63,7 +65,7 @@ public sealed class ContainerLab(ContainerEngine engine, string image) : GuardLa
             }
             catch (EngineException)
             {
-                // podman refuses while a container ends by itself, or another one uses its network.
+                // podman rejects the removal while the container is exiting or another container uses its network.
             }
         }
 

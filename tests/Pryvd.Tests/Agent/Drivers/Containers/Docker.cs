@@ -5,12 +5,13 @@ namespace Pryvd.Tests.Agent.Drivers.Containers;
 /// <inheritdoc/>
 internal sealed class Docker(int? disk, string? registry, bool isApart) : ContainerEngine(disk, isApart)
 {
-    /// <summary>The folder of its programs; null for none.</summary>
+    /// <summary>The folder of the docker executables, or null if PRYVD_DOCKER is not set.</summary>
     public static string? Programs { get; } = Environment.GetEnvironmentVariable("PRYVD_DOCKER") is { Length: > 0 } folder ? folder : null;
 
     protected override string[] Removal => ["rm", "--force"];
 
-    // Without a network of its own it leaves that of the machine as it is. Containers outlive a service that is killed only when they are told to.
+    // Without its own network namespace, dockerd must not change the host's network. Containers survive a killed service only
+    // with --live-restore.
     protected override ProcessStartInfo Service() => WithPath(new ProcessStartInfo("sh",
     [
         "-c", $"exec \"$0\" \"$@\" >>{Folder}/log 2>&1", Path.Combine(Programs!, "dockerd"),
@@ -21,7 +22,7 @@ internal sealed class Docker(int? disk, string? registry, bool isApart) : Contai
 
     protected override ProcessStartInfo Client(string[] arguments) => new(Path.Combine(Programs!, "docker"), ["-H", $"unix://{Socket}", .. arguments]);
 
-    // A containerd that was killed counts as alive until somebody reaps it.
+    // A killed containerd counts as running until it is reaped, so delete its PID file.
     protected override void Clean() => File.Delete(Path.Combine(Directory.CreateDirectory(Path.Combine(Folder, "run", "containerd")).FullName, "containerd.pid"));
 
     private static ProcessStartInfo WithPath(ProcessStartInfo start)

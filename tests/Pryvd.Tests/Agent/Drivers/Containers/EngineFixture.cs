@@ -2,7 +2,10 @@ using Pryvd.Guard.Containers;
 
 namespace Pryvd.Tests.Agent.Drivers.Containers;
 
-/// <summary>One container engine with one tiny image for all tests of a class. Nothing starts where the tests are skipped.</summary>
+/// <summary>
+/// A container engine with one tiny image, shared by all tests of a class. The engine starts lazily, so skipped tests start
+/// nothing.
+/// </summary>
 public sealed class EngineFixture : IDisposable
 {
     private readonly Lazy<(ContainerEngine Engine, string Image)> _made = new(() => Make(isApart: false));
@@ -10,10 +13,10 @@ public sealed class EngineFixture : IDisposable
 
     public ContainerEngine Engine => _made.Value.Engine;
 
-    /// <summary>Id of the image, which both have.</summary>
+    /// <summary>Id of the image, which is the same in both engines.</summary>
     public string Image => _made.IsValueCreated ? _made.Value.Image : _apart.Value.Image;
 
-    /// <summary>Another one, which can make networks for containers and open ports.</summary>
+    /// <summary>A second engine in its own network namespace, which can create container networks and open ports.</summary>
     public ContainerEngine Apart => _apart.Value.Engine;
 
     public void Dispose()

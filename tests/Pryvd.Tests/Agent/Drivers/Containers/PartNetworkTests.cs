@@ -4,7 +4,9 @@ using Pryvd.Model.Components;
 
 namespace Pryvd.Tests.Agent.Drivers.Containers;
 
-/// <summary>The network that the containers of an instance share, in a real engine with a network of its own.</summary>
+/// <summary>
+/// Tests the network that the containers of an instance share, using a real engine in its own network namespace.
+/// </summary>
 [Trait("Category", "Containers")]
 public sealed class PartNetworkTests(EngineFixture fixture) : IClassFixture<EngineFixture>, IAsyncLifetime
 {
@@ -23,7 +25,7 @@ public sealed class PartNetworkTests(EngineFixture fixture) : IClassFixture<Engi
     {
         await _lab.DisposeAsync();
 
-        // A guard that is killed leaves the networks to the next one.
+        // A killed guard leaves its networks behind for the next guard.
         Engine.Run("network", "prune", "--force");
     }
 
@@ -41,7 +43,7 @@ public sealed class PartNetworkTests(EngineFixture fixture) : IClassFixture<Engi
         await _lab.EndOf(db);
         db = await StartAsync("db", Server("again"));
 
-        // Others remember it for a while.
+        // The MAC address must stay the same, because other containers cache it.
         Assert.Equal(card, await Output(db, "cat /sys/class/net/eth0/address"));
         Assert.Equal("again", await Inside(web, "db"));
         Assert.Equal("web", await Inside(db, "web"));
@@ -96,7 +98,10 @@ public sealed class PartNetworkTests(EngineFixture fixture) : IClassFixture<Engi
         await DriverLab.Until("no network is left", () => Networks() == 0);
     }
 
-    /// <summary>Whoever starts there later would reach its databases. Only the project whose place it has taken is no stranger, and no engine has two networks with one range.</summary>
+    /// <summary>
+    /// A container that joins a foreign network later could reach the instance's databases. Only the network of the compose
+    /// project that the component took over may be joined. No engine allows two networks with the same subnet.
+    /// </summary>
     [Fact]
     public async Task No_instance_joins_the_network_of_somebody_else_that_has_the_range_of_its_addresses()
     {
@@ -121,7 +126,7 @@ public sealed class PartNetworkTests(EngineFixture fixture) : IClassFixture<Engi
             }
             catch (DriverException refusal)
             {
-                Assert.Contains("no network is left", refusal.Message, StringComparison.Ordinal);
+                Assert.Contains("No subnet is left", refusal.Message, StringComparison.Ordinal);
                 Assert.Contains("prune", refusal.Message, StringComparison.Ordinal);
                 return;
             }
@@ -145,10 +150,10 @@ public sealed class PartNetworkTests(EngineFixture fixture) : IClassFixture<Engi
         return order;
     }
 
-    /// <summary>What a server says, asked from the node.</summary>
+    /// <summary>Connects to a server from the node and returns its response.</summary>
     private string Ask(string host, int port) => Engine.Beside(Busybox, "timeout", "5", Busybox, "nc", host, $"{port}");
 
-    /// <summary>What a server says, asked from a container.</summary>
+    /// <summary>Connects to a server from a container and returns its response.</summary>
     private async Task<string> Inside(StartOrder order, string host, int port = 80)
     {
         var said = "";

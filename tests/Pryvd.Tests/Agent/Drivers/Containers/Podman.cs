@@ -5,7 +5,7 @@ namespace Pryvd.Tests.Agent.Drivers.Containers;
 /// <inheritdoc/>
 internal sealed class Podman : ContainerEngine
 {
-    // Limits that containers on build machines may take, and a runtime that knows their control groups.
+    // Uses ulimits that build machines allow for containers, and a runtime that supports their cgroups.
     private const string Configuration = "[containers]\ndefault_ulimits = [\"nofile=1000:1000\", \"nproc=1000:1000\"]\n[engine]\nruntime = \"runc\"\ncgroup_manager = \"cgroupfs\"\nevents_logger = \"file\"\nexit_command_delay = 5\n";
     private const string Program = "/usr/bin/podman";
     private static readonly string[] Runtimes = ["/usr/bin/runc", "/usr/sbin/runc"];

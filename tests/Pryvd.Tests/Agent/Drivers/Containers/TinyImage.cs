@@ -5,20 +5,20 @@ using System.Text;
 
 namespace Pryvd.Tests.Agent.Drivers.Containers;
 
-/// <summary>An image of a megabyte as 'docker save' writes it: busybox and a few users.</summary>
+/// <summary>Builds an image of about one megabyte in the format of 'docker save', with busybox and a few users.</summary>
 public static class TinyImage
 {
     public const string Busybox = "/bin/busybox";
 
-    /// <summary>Root, nobody, and core with the number 1234.</summary>
+    /// <summary>The image's /etc/passwd, with the users root, nobody and core (uid 1234).</summary>
     private const string Users = "root:x:0:0:root:/:/bin/sh\ncore:x:1234:1235::/:/bin/sh\nnobody:x:65534:65534::/:/bin/sh\n";
     private const string Groups = "root:x:0:\ncore:x:1235:\nnogroup:x:65534:\n";
 
-    /// <param name="path">Of the file.</param>
-    /// <param name="tag">Such as tiny:1.</param>
-    /// <param name="config">More of the image's configuration, as JSON members.</param>
-    /// <param name="processor">Null for this machine's.</param>
-    /// <param name="ballast">MiB that it has more.</param>
+    /// <param name="path">Path of the archive to write.</param>
+    /// <param name="tag">Image tag, such as tiny:1.</param>
+    /// <param name="config">Additional image configuration, as JSON members.</param>
+    /// <param name="processor">Architecture of the image; null for that of this machine.</param>
+    /// <param name="ballast">Size of a padding file in the image, in MiB.</param>
     /// <returns>The id of the image.</returns>
     public static string Write(string path, string tag, string config = "", string? processor = null, int ballast = 0)
     {

@@ -6,7 +6,7 @@ using System.Text;
 
 namespace Pryvd.Tests.Agent.Drivers.Containers;
 
-/// <summary>A registry on this machine with one image, under any name. It gives it to whoever logs in.</summary>
+/// <summary>A local registry that serves one image under any name. It requires a login.</summary>
 public sealed class TinyRegistry : IDisposable
 {
     private const string ManifestType = "application/vnd.oci.image.manifest.v1+json";
@@ -30,7 +30,7 @@ public sealed class TinyRegistry : IDisposable
         _ = ServeAsync();
     }
 
-    /// <summary>What names of its images begin with.</summary>
+    /// <summary>Host and port of the registry, used as the prefix of image names.</summary>
     public string Address { get; }
 
     public void Dispose() => _listener.Close();
@@ -54,8 +54,23 @@ public sealed class TinyRegistry : IDisposable
     {
         var path = call.Request.Url!.AbsolutePath;
         var isKnown = call.Request.Headers["Authorization"] == _login;
-        var body = !isKnown ? [] : path == "/v2/" ? "{}"u8.ToArray() : path.Contains("/manifests/", StringComparison.Ordinal) ? _manifest : _blobs.GetValueOrDefault(path.Split('/')[^1]);
-        call.Response.StatusCode = !isKnown ? 401 : body is null ? 404 : 200;
+        byte[]? body;
+        if (!isKnown)
+        {
+            body = [];
+            call.Response.StatusCode = 401;
+        }
+        else
+        {
+            body = path switch
+            {
+                "/v2/" => "{}"u8.ToArray(),
+                _ when path.Contains("/manifests/", StringComparison.Ordinal) => _manifest,
+                _ => _blobs.GetValueOrDefault(path.Split('/')[^1]),
+            };
+            call.Response.StatusCode = body is null ? 404 : 200;
+        }
+
         call.Response.ContentType = body == _manifest ? ManifestType : "application/octet-stream";
         call.Response.ContentLength64 = body?.Length ?? 0;
         if (!isKnown)
