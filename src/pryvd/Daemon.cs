@@ -47,7 +47,7 @@ public static class Daemon
         using var log = LogSetup.Create(level, options.LogFormat, own);
         try
         {
-            return await RunAsync(options, reread, level, log, own, stop).ConfigureAwait(false);
+            return await RunAsync(options, reread, level, log, own, stop);
         }
         catch (Exception failure) when (failure is StartupException or IdentityException or StoreException or DiskException or LogDamageException or LogVersionException or InvariantException or JsonException or IOException)
         {
@@ -124,7 +124,7 @@ public static class Daemon
     {
         try
         {
-            await AutoJoin.RunAsync(host, stop).ConfigureAwait(false);
+            await AutoJoin.RunAsync(host, stop);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -140,13 +140,13 @@ public static class Daemon
     {
         var asked = new TaskCompletionSource();
         using var onStop = stop.Register(asked.SetResult);
-        var ended = await Task.WhenAny(asked.Task, host.Fatal).ConfigureAwait(false);
+        var ended = await Task.WhenAny(asked.Task, host.Fatal);
         if (ended == asked.Task)
         {
             return 0;
         }
 
-        log.Fatal("pryvd is stopping because it can no longer trust its own state: {Reason}", (await host.Fatal.ConfigureAwait(false)).Message);
+        log.Fatal("pryvd is stopping because it can no longer trust its own state: {Reason}", (await host.Fatal).Message);
         return 1;
     }
 
@@ -158,7 +158,7 @@ public static class Daemon
             return;
         }
 
-        if (await LeaveFlow.HandOverAsync(session, CancellationToken.None).ConfigureAwait(false))
+        if (await LeaveFlow.HandOverAsync(session, CancellationToken.None))
         {
             log.Information("Leadership was handed over before the stop");
         }

@@ -65,7 +65,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     /// <summary>Runs until the session ends. Instances keep running afterwards.</summary>
     public async Task RunAsync(ClusterSession session)
     {
-        await _turn.WaitAsync().ConfigureAwait(false);
+        await _turn.WaitAsync();
         try
         {
             using var local = LocalStore.Open(host.Folder.LocalPath);
@@ -105,7 +105,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 run,
                 session.Faults.KeepAsync("reading the logs of proxies", () => new TrafficWatch(parts, local, Traffic).RunAsync(run), run),
                 session.Faults.KeepAsync(parts.Certificates.Periodic(parts, run), run),
-                session.Faults.KeepAsync("collecting this node's metrics", () => new FigureWatch(session, driver.ListAsync, Figures, Traffic, host.Folder.Path).RunAsync(run), run)).ConfigureAwait(false);
+                session.Faults.KeepAsync("collecting this node's metrics", () => new FigureWatch(session, driver.ListAsync, Figures, Traffic, host.Folder.Path).RunAsync(run), run));
         }
         finally
         {
@@ -166,15 +166,15 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     /// </summary>
     public async Task EndRunsAsync()
     {
-        await _turn.WaitAsync().ConfigureAwait(false);
+        await _turn.WaitAsync();
         try
         {
             using var patience = new CancellationTokenSource(EndPatience);
             using var local = LocalStore.Open(host.Folder.LocalPath);
             var obeyed = new MemoryFile(local).Read().Obeyed;
-            foreach (var run in (await driver.ListAsync(patience.Token).ConfigureAwait(false)).Where(run => run.End is null))
+            foreach (var run in (await driver.ListAsync(patience.Token)).Where(run => run.End is null))
             {
-                await EndRunAsync(run, obeyed.GetValueOrDefault(run.Instance)?.Stop ?? StopPolicy.Default, patience.Token).ConfigureAwait(false);
+                await EndRunAsync(run, obeyed.GetValueOrDefault(run.Instance)?.Stop ?? StopPolicy.Default, patience.Token);
             }
         }
         catch (Exception failure) when (failure is IOException or DriverException or GuardLostException or OperationCanceledException or StoreException)
@@ -194,7 +194,7 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
     {
         try
         {
-            await driver.StopAsync(run.Instance, run.Run, stop, cancel).ConfigureAwait(false);
+            await driver.StopAsync(run.Instance, run.Run, stop, cancel);
             host.Logger.LogInformation("{Instance} is stopped because this node is leaving its cluster", run.Instance);
         }
         catch (DriverException failure)

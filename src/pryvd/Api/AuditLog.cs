@@ -47,7 +47,7 @@ internal sealed class AuditLog(NodeHost host, Serilog.ILogger log) : CallInterce
         var start = Stopwatch.GetTimestamp();
         try
         {
-            var reply = await next().ConfigureAwait(false);
+            var reply = await next();
             Write(context, actor, start, context.Status);
             return reply;
         }

@@ -45,15 +45,15 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
     public override async Task<WriteReply> RestoreBackup(RestoreBackupRequest request, ServerCallContext context)
     {
         // The state must be current, because a node may have just been removed through another node.
-        await Reads.ConfirmAsync(host.RequireSession(), context).ConfigureAwait(false);
+        await Reads.ConfirmAsync(host.RequireSession(), context);
         var state = host.RequireSession().Store.Read().State;
         _ = Restoring(state, request);
         if (request.User.Length == 0 && BackupJob.HeldBy(state, Requested.Instance(request.Instance)) is { } held)
         {
-            await RequireNodeAsync(state, held, request, context).ConfigureAwait(false);
+            await RequireNodeAsync(state, held, request, context);
         }
 
-        return await writes.SendAsync<WriteReply>(request, request.User.Length > 0 ? $"user/{request.Component}: {Clip.To(request.User, Names.MaxName)}" : $"instance/{request.Instance}{(request.To.Length > 0 ? $" to {Clip.To(request.To, Names.MaxName)}" : "")}{(request.MayLeave ? ", also out of its place" : "")}", context).ConfigureAwait(false);
+        return await writes.SendAsync<WriteReply>(request, request.User.Length > 0 ? $"user/{request.Component}: {Clip.To(request.User, Names.MaxName)}" : $"instance/{request.Instance}{(request.To.Length > 0 ? $" to {Clip.To(request.To, Names.MaxName)}" : "")}{(request.MayLeave ? ", also out of its place" : "")}", context);
     }
 
     /// <summary>A backup is restored on the instance's node, so the instance must have one.</summary>
@@ -61,7 +61,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
     {
         if (!request.OnlyVerify)
         {
-            await _rehoming.EnsureAsync(held.Instance, request.To, request.Cause.Length > 0 ? request.Cause : "backup restore", request.MayLeave, context).ConfigureAwait(false);
+            await _rehoming.EnsureAsync(held.Instance, request.To, request.Cause.Length > 0 ? request.Cause : "backup restore", request.MayLeave, context);
         }
         else if (LostHome.IsHomeGone(state, held))
         {
@@ -87,7 +87,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         InstanceNode.RequireOperator(session);
         var nodes = session.Store.Read().State.Nodes.Living.Where(node => node.Has(Duty.Worker)).ToList();
         var reply = new FindPlaceReply();
-        foreach (var one in await Task.WhenAll(nodes.Select(node => FindOnAsync(session, node, request, context))).ConfigureAwait(false))
+        foreach (var one in await Task.WhenAll(nodes.Select(node => FindOnAsync(session, node, request, context))))
         {
             reply.MergeFrom(one);
         }
@@ -101,7 +101,7 @@ internal sealed class BackupService(NodeHost host, LeaderCalls leader, Writes wr
         var self = host.RequireSession().NodeName;
         return Places.NodeOf(request.Folder) is null
             ? SharedFolder.MarkOf(request.Folder) == request.Mark ? new FindPlaceReply() : new FindPlaceReply { Missing = { self } }
-            : await host.Workloads.CheckBackupRepositoryAsync(cancel).ConfigureAwait(false) is { Length: > 0 } problem ? new FindPlaceReply { Problems = { [self] = problem } } : new FindPlaceReply();
+            : await host.Workloads.CheckBackupRepositoryAsync(cancel) is { Length: > 0 } problem ? new FindPlaceReply { Problems = { [self] = problem } } : new FindPlaceReply();
     }
 
     private async Task<FindPlaceReply> FindOnAsync(ClusterSession session, Model.Node node, FindPlaceRequest request, ServerCallContext context)

@@ -24,11 +24,11 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
     {
         RequireNew();
         var name = request.ClusterName.Length > 0 ? request.ClusterName : "pryvd";
-        var recovery = await GuardAsync(() => InitFlow.RunAsync(host, name, request.Group, Writes(request.Vars))).ConfigureAwait(false);
+        var recovery = await GuardAsync(() => InitFlow.RunAsync(host, name, request.Group, Writes(request.Vars)));
         var session = host.RequireSession();
-        await UntilAsync(() => session.Store.Read().State.Cluster is not null, "The first command was not applied", context.CancellationToken).ConfigureAwait(false);
+        await UntilAsync(() => session.Store.Read().State.Cluster is not null, "The first command was not applied", context.CancellationToken);
         var token = await leader.CallAsync<CreateTokenReply>(
-            "/pryv.v1.Tokens/CreateToken", new CreateTokenRequest(), Caller.Of(context, session.NodeName), context.Deadline, context.CancellationToken).ConfigureAwait(false);
+            "/pryv.v1.Tokens/CreateToken", new CreateTokenRequest(), Caller.Of(context, session.NodeName), context.Deadline, context.CancellationToken);
         return new InitReply
         {
             ClusterId = session.Identity.Cluster.ClusterId,
@@ -51,20 +51,20 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
         await host.ChangeAsync(async () =>
         {
             RequireNew();
-            await Say(responseStream, "admit", $"Asking {string.Join(", ", peers)} for admission", 10).ConfigureAwait(false);
+            await Say(responseStream, "admit", $"Asking {string.Join(", ", peers)} for admission", 10);
             await GuardAsync(async () =>
             {
-                await JoinFlow.RunAsync(host, peers, request.Token, request.Group, Writes(request.Vars), until, context.CancellationToken).ConfigureAwait(false);
+                await JoinFlow.RunAsync(host, peers, request.Token, request.Group, Writes(request.Vars), until, context.CancellationToken);
                 return true;
-            }).ConfigureAwait(false);
+            });
             return true;
-        }).ConfigureAwait(false);
+        });
         var session = host.RequireSession();
-        await Say(responseStream, "catch-up", "Admitted; getting the state from the peers", 50).ConfigureAwait(false);
+        await Say(responseStream, "catch-up", "Admitted; getting the state from the peers", 50);
         await UntilAsync(
             () => session.Store.Read().State.Nodes.Find(new NodeId(session.NodeId)) is { State: NodeState.Ready } && session.LeaderSilence is not null,
-            "The state has not arrived yet; the node keeps trying, see 'pryvd status'", context.CancellationToken, until).ConfigureAwait(false);
-        await Say(responseStream, "done", $"Node {session.NodeName} is a member of cluster {session.Identity.Cluster.ClusterName}", 100, done: true).ConfigureAwait(false);
+            "The state has not arrived yet; the node keeps trying, see 'pryvd status'", context.CancellationToken, until);
+        await Say(responseStream, "done", $"Node {session.NodeName} is a member of cluster {session.Identity.Cluster.ClusterName}", 100, done: true);
     }
 
     public override async Task Leave(LeaveRequest request, IServerStreamWriter<Progress> responseStream, ServerCallContext context)
@@ -76,13 +76,13 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
 
         if (!request.Force)
         {
-            await LeaveCluster(request, responseStream, context).ConfigureAwait(false);
+            await LeaveCluster(request, responseStream, context);
         }
 
-        await Say(responseStream, "wipe", "Removing identity and cluster data from use", 80).ConfigureAwait(false);
-        await host.EndRejoiningAsync().ConfigureAwait(false);
-        var kept = await host.ChangeAsync(() => LeaveFlow.WipeAsync(host, request.Purge)).ConfigureAwait(false);
-        await Say(responseStream, "done", $"This node is in no cluster; {WhatStays(request.Purge, kept)}", 100, done: true).ConfigureAwait(false);
+        await Say(responseStream, "wipe", "Removing identity and cluster data from use", 80);
+        await host.EndRejoiningAsync();
+        var kept = await host.ChangeAsync(() => LeaveFlow.WipeAsync(host, request.Purge));
+        await Say(responseStream, "done", $"This node is in no cluster; {WhatStays(request.Purge, kept)}", 100, done: true);
     }
 
     public override Task<StatusReply> GetStatus(StatusRequest request, ServerCallContext context) => Task.FromResult(NodeStatus.Of(host));
@@ -114,12 +114,12 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
         var session = host.RequireSession();
         if (session is MemberSession { Runner.Status.Role: RaftRole.Leader } leading)
         {
-            await Say(responseStream, "transfer", "Handing leadership over", 20).ConfigureAwait(false);
-            await LeaveFlow.HandOverAsync(leading, context.CancellationToken).ConfigureAwait(false);
+            await Say(responseStream, "transfer", "Handing leadership over", 20);
+            await LeaveFlow.HandOverAsync(leading, context.CancellationToken);
         }
 
-        await Say(responseStream, "remove", "Asking the cluster to remove this node", 40).ConfigureAwait(false);
-        await leader.CallAsync<WriteReply>(request, context, Caller.Of(context, session.NodeName)).ConfigureAwait(false);
+        await Say(responseStream, "remove", "Asking the cluster to remove this node", 40);
+        await leader.CallAsync<WriteReply>(request, context, Caller.Of(context, session.NodeName));
     }
 
     private void RequireNew()
@@ -135,7 +135,7 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
     {
         try
         {
-            return await step().ConfigureAwait(false);
+            return await step();
         }
         catch (IdentityException problem)
         {
@@ -158,7 +158,7 @@ internal sealed class ClusterService(NodeHost host, LeaderCalls leader) : Cluste
                 throw Errors.NoLeader(otherwise);
             }
 
-            await Task.Delay(Pause, cancel).ConfigureAwait(false);
+            await Task.Delay(Pause, cancel);
         }
     }
 

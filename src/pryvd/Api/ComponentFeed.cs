@@ -23,19 +23,19 @@ internal sealed class ComponentFeed(IReadOnlyCollection<string> names)
 
     public async Task RunAsync(ClusterSession session, PatientWriter<ComponentNews> writer, ServerCallContext context)
     {
-        await WatchStart.AtAsync(session, since: "", context).ConfigureAwait(false);
+        await WatchStart.AtAsync(session, since: "", context);
         var isFirst = true;
-        await foreach (var view in EventFeed.StatesAsync(session, context.CancellationToken).ConfigureAwait(false))
+        await foreach (var view in EventFeed.StatesAsync(session, context.CancellationToken))
         {
             var began = Stopwatch.GetTimestamp();
             foreach (var change in Changes(view.State))
             {
-                await writer.WriteAsync(change, "").ConfigureAwait(false);
+                await writer.WriteAsync(change, "");
             }
 
-            await (isFirst ? writer.WriteAsync(new ComponentNews { Synced = true }, "") : Task.CompletedTask).ConfigureAwait(false);
+            await (isFirst ? writer.WriteAsync(new ComponentNews { Synced = true }, "") : Task.CompletedTask);
             isFirst = false;
-            await Task.Delay(Pace + (Rest * Stopwatch.GetElapsedTime(began)), context.CancellationToken).ConfigureAwait(false);
+            await Task.Delay(Pace + (Rest * Stopwatch.GetElapsedTime(began)), context.CancellationToken);
         }
     }
 

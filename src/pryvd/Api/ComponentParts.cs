@@ -26,7 +26,7 @@ internal sealed class ComponentParts(NodeHost host)
     {
         var orders = state.Running.Assignments.Of(component.Name).Where(order => order.Spec.Parts.Count > 0).ToDictionary(order => order.Instance.ToString());
         var nodes = isStale ? [] : orders.Values.Select(order => order.Node).Distinct().Select(node => state.Nodes.Find(node)).OfType<Node>().Where(node => node is { IsSilent: false, IsGone: false });
-        var said = (await Task.WhenAll(nodes.Select(node => AskAsync(node, component.Name, cancel))).ConfigureAwait(false)).SelectMany(reply => reply.Parts).DistinctBy(part => part.Id).ToDictionary(part => part.Id);
+        var said = (await Task.WhenAll(nodes.Select(node => AskAsync(node, component.Name, cancel)))).SelectMany(reply => reply.Parts).DistinctBy(part => part.Id).ToDictionary(part => part.Id);
         foreach (var instance in component.Instances.Where(instance => orders.ContainsKey(instance.Id)))
         {
             var order = orders[instance.Id];
@@ -62,8 +62,8 @@ internal sealed class ComponentParts(NodeHost host)
         try
         {
             return node.Id.Value == session.NodeId
-                ? await host.Workloads.ReadPartsAsync(request, cancel).ConfigureAwait(false)
-                : await session.Channels.Client(node.Id.Value, node.Address).ReadPartsAsync(request, deadline: DateTime.UtcNow + Patience, cancellationToken: cancel).ResponseAsync.ConfigureAwait(false);
+                ? await host.Workloads.ReadPartsAsync(request, cancel)
+                : await session.Channels.Client(node.Id.Value, node.Address).ReadPartsAsync(request, deadline: DateTime.UtcNow + Patience, cancellationToken: cancel).ResponseAsync;
         }
         catch (Exception silent) when (silent is RpcException or TimeoutException && !cancel.IsCancellationRequested)
         {

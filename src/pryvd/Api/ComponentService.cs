@@ -51,19 +51,19 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
         var specs = Wished(request.Files, request.Former);
         if (request.Former is { } former)
         {
-            await artifacts.RequireAsync(specs[0], former.Version, context.CancellationToken).ConfigureAwait(false);
+            await artifacts.RequireAsync(specs[0], former.Version, context.CancellationToken);
         }
 
-        return await writes.SendAsync<ApplyComponentsReply>(request, string.Join(", ", specs.Select(spec => "component/" + spec.Name)), context).ConfigureAwait(false);
+        return await writes.SendAsync<ApplyComponentsReply>(request, string.Join(", ", specs.Select(spec => "component/" + spec.Name)), context);
     }
 
     public override async Task<ListComponentsReply> ListComponents(ListComponentsRequest request, ServerCallContext context)
     {
         var limit = ReplySize.Limit(request.PageSize, DefaultPage, MaxPage, "page_size");
-        var (view, info) = await reads.BeginAsync(request.Mode, context).ConfigureAwait(false);
+        var (view, info) = await reads.BeginAsync(request.Mode, context);
         var rest = view.State.Running.Components.Values.SkipWhile(item => string.CompareOrdinal(item.Name, request.PageToken) <= 0 && request.PageToken.Length > 0);
         var page = rest.Take(limit + 1).ToList();
-        var restarts = await _restarts.ReadAsync(info, context).ConfigureAwait(false);
+        var restarts = await _restarts.ReadAsync(info, context);
         var shown = ReplySize.Fitting(page.Take(limit).Select(item => RestartCounts.Add(ComponentMessages.Of(view.State, item), restarts)), item => item.CalculateSize());
         var isLast = shown.Count == page.Count;
         return new ListComponentsReply { Components = { shown }, Info = info, NextPageToken = isLast ? "" : shown[^1].Name, Deleted = { isLast ? VersionMessages.Deleted(view.State) : [] } };
@@ -72,11 +72,11 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
     public override async Task<GetComponentReply> GetComponent(GetComponentRequest request, ServerCallContext context)
     {
         var name = ComponentRequests.Name(request.Name);
-        var (view, info) = await reads.BeginAsync(request.Mode, context).ConfigureAwait(false);
+        var (view, info) = await reads.BeginAsync(request.Mode, context);
         var component = view.State.Running.Components.GetValueOrDefault(name) ?? throw Unknown(name);
-        var restarts = await _restarts.ReadAsync(info, context).ConfigureAwait(false);
+        var restarts = await _restarts.ReadAsync(info, context);
         var shown = RestartCounts.Add(ComponentMessages.Of(view.State, component), restarts);
-        await (request.Parts ? _parts.AddAsync(view.State, shown, info.Stale, context.CancellationToken) : Task.CompletedTask).ConfigureAwait(false);
+        await (request.Parts ? _parts.AddAsync(view.State, shown, info.Stale, context.CancellationToken) : Task.CompletedTask);
         return new GetComponentReply
         {
             Component = shown, Info = info, File = request.WithFile ? SpecText.Of(component.Spec) : "", AfterDelete = VersionMessages.AfterDelete(view.State, new DeleteComponent { Name = name }),
@@ -102,7 +102,7 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
     public override async Task<GetComponentHistoryReply> GetComponentHistory(GetComponentHistoryRequest request, ServerCallContext context)
     {
         var name = ComponentRequests.Name(request.Name);
-        var (view, info) = await reads.BeginAsync(request.Mode, context).ConfigureAwait(false);
+        var (view, info) = await reads.BeginAsync(request.Mode, context);
         return VersionMessages.Of(view.State, name, info) ?? throw Unknown(name);
     }
 
@@ -111,14 +111,14 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
         var command = ComponentRequests.Change(request);
         if (command.RestartAll || command.RestartInTurn || command.Restart.Count > 0)
         {
-            var (view, _) = await reads.BeginAsync(new ReadMode(), context).ConfigureAwait(false);
+            var (view, _) = await reads.BeginAsync(new ReadMode(), context);
             if (StartObstacles.Of(view.State, command.Name, command.Restart) is { } obstacle)
             {
                 throw Errors.Conflict(obstacle);
             }
         }
 
-        return await writes.SendAsync<WriteReply>(request, "component/" + command.Name, context).ConfigureAwait(false);
+        return await writes.SendAsync<WriteReply>(request, "component/" + command.Name, context);
     }
 
     public override Task<ApplyComponentsReply> ScaleComponent(ScaleComponentRequest request, ServerCallContext context) =>
@@ -127,7 +127,7 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
     public override async Task<WriteReply> DeleteComponent(DeleteComponentRequest request, ServerCallContext context)
     {
         var command = ComponentRequests.Delete(request);
-        var reply = await writes.SendAsync<WriteReply>(request, "component/" + command.Name, context).ConfigureAwait(false);
+        var reply = await writes.SendAsync<WriteReply>(request, "component/" + command.Name, context);
         if (command.Data.Length > 0)
         {
             reply.Notes.Add(VersionMessages.AfterDelete(host.RequireStore().Read().State, command));
@@ -149,7 +149,7 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
     /// </summary>
     private async Task<ExplainInstanceReply> ExplainFromHereAsync(ReadMode mode, InstanceId instance, ServerCallContext context)
     {
-        var (view, info) = await reads.BeginAsync(mode, context).ConfigureAwait(false);
+        var (view, info) = await reads.BeginAsync(mode, context);
         var component = view.State.Running.Components.GetValueOrDefault(instance.Component) ?? throw Unknown(instance.Component);
         var shown = ComponentMessages.Of(view.State, component).Instances.FirstOrDefault(item => item.Id == instance.ToString())
             ?? throw Errors.NotFound($"Instance {instance} does not exist and is not configured; 'pryvd component list' shows the existing instances.");
@@ -164,7 +164,7 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
         request.Instance = instance.ToString();
         var reply = await InstanceNode.AskAsync(
             host, instance.Whole, "only that node knows its files", () => host.Workloads.RenderAsync(request, context.CancellationToken),
-            node => node.RenderInstanceAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken)).ConfigureAwait(false);
+            node => node.RenderInstanceAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken));
         foreach (var name in reply.Revealed)
         {
             audit.Revealed(Caller.Of(context, host.RequireSession().NodeName), Model.VarName.TryParse(name, out var known) ? known : default);
@@ -208,7 +208,7 @@ internal sealed class ComponentService(NodeHost host, LeaderCalls leader, Reads 
     private async Task<ApplyComponentsReply> PutAsync(CommandEnvelope envelope, IReadOnlyList<ComponentSpec> specs, CancellationToken cancel)
     {
         var before = host.RequireStore().Read();
-        var reply = await writes.CommitAsync(envelope, cancel).ConfigureAwait(false);
+        var reply = await writes.CommitAsync(envelope, cancel);
         var diffs = AppliedDiffs.Of(before, new LogIndex(reply.Index), host.RequireStore().Read(), specs);
         return new ApplyComponentsReply { Index = reply.Index, Components = { diffs.Select(ComponentMessages.Of) }, Versions = { reply.Versions } };
     }

@@ -25,18 +25,18 @@ internal sealed class DataDecisions(NodeHost host, Rehoming rehoming)
         var instance = Checked(request);
         AuditLog.SetSubject(context, $"component/{instance}");
         RequireFolderOfNode(instance, request);
-        var isNew = await rehoming.EnsureAsync(instance, request.Node, request.Adopt.Length > 0 ? "component adopt" : "component forget-data", mayLeave: false, context).ConfigureAwait(false);
+        var isNew = await rehoming.EnsureAsync(instance, request.Node, request.Adopt.Length > 0 ? "component adopt" : "component forget-data", mayLeave: false, context);
         for (var giveUp = Deadline.In(ReadingPatience); ;)
         {
             try
             {
                 return await InstanceNode.AskAsync(
                     host, instance, "only that node can change its data", () => host.Workloads.DecideDataAsync(request, context.CancellationToken),
-                    node => node.DecideDataAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken)).ConfigureAwait(false);
+                    node => node.DecideDataAsync(request, deadline: context.Deadline, cancellationToken: context.CancellationToken));
             }
             catch (RpcException failure) when (isNew && failure.StatusCode == StatusCode.NotFound && !giveUp.IsOver)
             {
-                await Task.Delay(Pause, context.CancellationToken).ConfigureAwait(false);
+                await Task.Delay(Pause, context.CancellationToken);
             }
         }
     }

@@ -20,7 +20,7 @@ internal static class EventFeed
     public static async IAsyncEnumerable<(ReadView View, IReadOnlyList<Event> Events)> FollowAsync(
         ClusterSession session, EventPosition position, string subjectPrefix, [EnumeratorCancellation] CancellationToken cancel)
     {
-        await foreach (var newer in StatesAsync(session, cancel).ConfigureAwait(false))
+        await foreach (var newer in StatesAsync(session, cancel))
         {
             for (var (view, isWhole) = (newer, false); !isWhole; view = session.Store.Read())
             {
@@ -47,12 +47,12 @@ internal static class EventFeed
             {
                 var view = session.Store.Read();
                 yield return view;
-                await MoreAsync(session, view.Position.Index + 1, done.Token).ConfigureAwait(false);
+                await MoreAsync(session, view.Position.Index + 1, done.Token);
             }
         }
         finally
         {
-            await done.CancelAsync().ConfigureAwait(false);
+            await done.CancelAsync();
         }
     }
 
@@ -78,13 +78,13 @@ internal static class EventFeed
     public static async Task MoreAsync(ClusterSession session, LogIndex index, CancellationToken cancel)
     {
         var more = session.Store.WaitAppliedAsync(index, cancel);
-        var first = await Task.WhenAny(more, session.Ended).ConfigureAwait(false);
+        var first = await Task.WhenAny(more, session.Ended);
         if (first != more)
         {
             throw new RpcException(new Status(
                 StatusCode.Unavailable, "The watch ended because this node is no longer active in its cluster; resume from the last position on another node."));
         }
 
-        await more.ConfigureAwait(false);
+        await more;
     }
 }

@@ -15,7 +15,7 @@ internal sealed class EventService(Reads reads, Watches watches) : Events.Events
     {
         var limit = ReplySize.Limit(request.Limit, DefaultLimit, MaxLimit, "limit");
         var since = request.Since.Length > 0 ? EventFeed.Parse(request.Since) : (EventPosition?)null;
-        var (view, info) = await reads.BeginAsync(request.Mode, context).ConfigureAwait(false);
+        var (view, info) = await reads.BeginAsync(request.Mode, context);
         var reply = new ListEventsReply { Info = info };
         if (since is { } position)
         {

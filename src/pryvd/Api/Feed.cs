@@ -17,17 +17,17 @@ internal abstract class Feed<T>(string subject)
     /// <param name="since">The position to resume after, or empty to start a new watch.</param>
     public async Task RunAsync(ClusterSession session, string since, PatientWriter<T> writer, ServerCallContext context)
     {
-        var start = await WatchStart.AtAsync(session, since, context).ConfigureAwait(false);
+        var start = await WatchStart.AtAsync(session, since, context);
         foreach (var item in start.IsFromNow ? Now(start.View) : [])
         {
-            await writer.WriteAsync(item, PositionOf(item)).ConfigureAwait(false);
+            await writer.WriteAsync(item, PositionOf(item));
         }
 
-        await foreach (var (view, events) in EventFeed.FollowAsync(session, start.Position, subject, context.CancellationToken).ConfigureAwait(false))
+        await foreach (var (view, events) in EventFeed.FollowAsync(session, start.Position, subject, context.CancellationToken))
         {
             foreach (var change in Changes(view, events))
             {
-                await writer.WriteAsync(change, PositionOf(change)).ConfigureAwait(false);
+                await writer.WriteAsync(change, PositionOf(change));
             }
         }
     }

@@ -29,7 +29,7 @@ internal sealed class FigureService(NodeHost host) : Figures.FiguresBase
 
         var session = host.RequireSession();
         var nodes = NodesFor(request.Subject, session.Store.Read().State);
-        var replies = await Task.WhenAll(nodes.Select((node, position) => AskAsync(session, node, position < MostNodes, request, context))).ConfigureAwait(false);
+        var replies = await Task.WhenAll(nodes.Select((node, position) => AskAsync(session, node, position < MostNodes, request, context)));
         var sum = FigureSums.Of([.. replies.OfType<GetFiguresReply>().Append(new GetFiguresReply())], isPresent: request.Subject.Length == 0);
         sum.Missing.AddRange(nodes.Zip(replies).Where(item => item.Second is null).Select(item => item.First.Name));
         return sum;
@@ -55,7 +55,7 @@ internal sealed class FigureService(NodeHost host) : Figures.FiguresBase
         try
         {
             return !isAsked || node.State is NodeState.Dead or NodeState.Unreachable ? null
-                : await session.Channels.Client(node.Id.Value, node.Address).ReadFiguresAsync(request, deadline: DateTime.UtcNow + Patience, cancellationToken: context.CancellationToken).ResponseAsync.ConfigureAwait(false);
+                : await session.Channels.Client(node.Id.Value, node.Address).ReadFiguresAsync(request, deadline: DateTime.UtcNow + Patience, cancellationToken: context.CancellationToken).ResponseAsync;
         }
         catch (RpcException)
         {

@@ -41,12 +41,12 @@ internal static class InstanceNode
 
         if (node.Id.Value == session.NodeId)
         {
-            return await here().ConfigureAwait(false);
+            return await here();
         }
 
         try
         {
-            return await there(session.Channels.Client(node.Id.Value, node.Address)).ConfigureAwait(false);
+            return await there(session.Channels.Client(node.Id.Value, node.Address));
         }
         catch (RpcException failure) when (failure.StatusCode is StatusCode.Unavailable or StatusCode.Unimplemented)
         {

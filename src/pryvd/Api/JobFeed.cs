@@ -26,16 +26,16 @@ internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, L
         if (request.OnlyNode.Length > 0)
         {
             var node = session.Store.Read().State.Nodes.Find(request.OnlyNode) ?? throw Errors.NotFound($"There is no node '{Clip.To(request.OnlyNode, Names.MaxName)}'.");
-            await CopyAsync(node.Id, context.CancellationToken).ConfigureAwait(false);
+            await CopyAsync(node.Id, context.CancellationToken);
             return;
         }
 
         for (Job? told = null; session.Store.Read() is var view && view.State.Jobs.GetValueOrDefault(request.Id) is { } job;)
         {
-            await FollowOutputAsync(job, context.CancellationToken).ConfigureAwait(false);
+            await FollowOutputAsync(job, context.CancellationToken);
             if (told?.Changed != job.Changed)
             {
-                await writer.WriteAsync(new JobNews { Job = JobMessages.Of(view.State, job) }, "").ConfigureAwait(false);
+                await writer.WriteAsync(new JobNews { Job = JobMessages.Of(view.State, job) }, "");
                 told = job;
             }
 
@@ -44,7 +44,7 @@ internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, L
                 return;
             }
 
-            await MoreAsync(view.Position.Index.Next(), context.CancellationToken).ConfigureAwait(false);
+            await MoreAsync(view.Position.Index.Next(), context.CancellationToken);
         }
     }
 
@@ -59,7 +59,7 @@ internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, L
         {
             try
             {
-                await (node is { } known ? CopyAsync(known, cancel) : Task.CompletedTask).ConfigureAwait(false);
+                await (node is { } known ? CopyAsync(known, cancel) : Task.CompletedTask);
             }
             catch (RpcException away) when (away.StatusCode != StatusCode.ResourceExhausted && !cancel.IsCancellationRequested)
             {
@@ -79,9 +79,9 @@ internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, L
         }
 
         var after = _read.GetValueOrDefault(node.Name, "");
-        await foreach (var lines in (id.Value == session.NodeId ? logs.Kept(JobWork.RunOf(request.Id), after, cancel) : ThereAsync(node, after, cancel)).ConfigureAwait(false))
+        await foreach (var lines in (id.Value == session.NodeId ? logs.Kept(JobWork.RunOf(request.Id), after, cancel) : ThereAsync(node, after, cancel)))
         {
-            await writer.WriteAsync(new JobNews { Output = new JobOutput { Node = node.Name, Lines = lines } }, "").ConfigureAwait(false);
+            await writer.WriteAsync(new JobNews { Output = new JobOutput { Node = node.Name, Lines = lines } }, "");
             _read[node.Name] = lines.Position.Length > 0 ? lines.Position : _read.GetValueOrDefault(node.Name, "");
         }
     }
@@ -90,7 +90,7 @@ internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, L
     {
         var read = new ReadLogsRequest { Instance = JobWork.RunOf(request.Id).ToString(), After = after };
         using var call = session.Channels.Client(node.Id.Value, node.Address).ReadLogs(read, deadline: DateTime.UtcNow + Patience, cancellationToken: cancel);
-        while (await call.ResponseStream.MoveNext(cancel).ConfigureAwait(false))
+        while (await call.ResponseStream.MoveNext(cancel))
         {
             yield return call.ResponseStream.Current;
         }
@@ -104,12 +104,12 @@ internal sealed class JobFeed(ClusterSession session, WatchJobRequest request, L
     {
         using var awake = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var applied = EventFeed.MoreAsync(session, next, awake.Token);
-        await Task.WhenAny(applied, Task.Delay(_works is null ? Timeout.InfiniteTimeSpan : Pace, awake.Token)).ConfigureAwait(false);
-        await awake.CancelAsync().ConfigureAwait(false);
+        await Task.WhenAny(applied, Task.Delay(_works is null ? Timeout.InfiniteTimeSpan : Pace, awake.Token));
+        await awake.CancelAsync();
         cancel.ThrowIfCancellationRequested();
         if (applied.IsFaulted)
         {
-            await applied.ConfigureAwait(false);
+            await applied;
         }
     }
 }

@@ -41,22 +41,22 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
 
     public override async Task<ListJobsReply> ListJobs(ListJobsRequest request, ServerCallContext context)
     {
-        var (view, info) = await reads.BeginAsync(request.Mode, context).ConfigureAwait(false);
+        var (view, info) = await reads.BeginAsync(request.Mode, context);
         return new ListJobsReply { Jobs = { view.State.Jobs.Values.Reverse().Select(job => JobMessages.Of(view.State, job)) }, Info = info };
     }
 
     public override async Task<GetJobReply> GetJob(GetJobRequest request, ServerCallContext context)
     {
-        var (view, info) = await reads.BeginAsync(request.Mode, context).ConfigureAwait(false);
+        var (view, info) = await reads.BeginAsync(request.Mode, context);
         return new GetJobReply { Job = JobMessages.Of(view.State, view.State.Jobs.GetValueOrDefault(request.Id) ?? throw Unknown(request.Id)), Info = info };
     }
 
     public override Task WatchJob(WatchJobRequest request, IServerStreamWriter<JobNews> responseStream, ServerCallContext context) =>
         watches.RunAsync(context, async session =>
         {
-            await Reads.ConfirmAsync(session, context).ConfigureAwait(false);
+            await Reads.ConfirmAsync(session, context);
             _ = session.Store.Read().State.Jobs.GetValueOrDefault(request.Id) ?? throw Unknown(request.Id);
-            await new JobFeed(session, request, logs, watches.Writer(responseStream, context)).RunAsync(context).ConfigureAwait(false);
+            await new JobFeed(session, request, logs, watches.Writer(responseStream, context)).RunAsync(context);
         });
 
     public override Task<WriteReply> CancelJob(CancelJobRequest request, ServerCallContext context) => writes.SendAsync<WriteReply>(request, $"job/{request.Id}", context);
@@ -129,7 +129,7 @@ internal sealed class JobService(NodeHost host, LeaderCalls leader, Reads reads,
             envelope.PutJob = JobRecords.Of(new JobChange(next, []));
             try
             {
-                return new WriteReply { Index = (await writes.CommitAsync(envelope, cancel).ConfigureAwait(false)).Index };
+                return new WriteReply { Index = (await writes.CommitAsync(envelope, cancel)).Index };
             }
             catch (RpcException moved) when (moved.StatusCode == StatusCode.FailedPrecondition && attempt < MostTries)
             {

@@ -26,7 +26,7 @@ internal sealed class LogFinding(ClusterSession session, string datacenter)
             throw new RpcException(new Status(StatusCode.FailedPrecondition, $"No node of datacenter {datacenter} collects logs, so there is nothing to search. 'pryvd node tag {session.NodeName} duty.logs=yes' makes this one collect them from now on; 'pryvd logs INSTANCE' shows what an instance wrote."));
         }
 
-        var replies = await Task.WhenAll(collectors.Select(collector => AskAsync(collector, asked, cancel))).ConfigureAwait(false);
+        var replies = await Task.WhenAll(collectors.Select(collector => AskAsync(collector, asked, cancel)));
         var newest = new NewestLines(asked.Most);
         foreach (var line in replies.SelectMany(reply => reply.Lines))
         {
@@ -35,10 +35,10 @@ internal sealed class LogFinding(ClusterSession session, string datacenter)
 
         foreach (var lines in newest.InOrder().Chunk(LinesPerMessage))
         {
-            await writer.WriteAsync(new FoundLogs { Lines = { lines } }, "").ConfigureAwait(false);
+            await writer.WriteAsync(new FoundLogs { Lines = { lines } }, "");
         }
 
-        await writer.WriteAsync(new FoundLogs { IsCut = newest.IsCut || replies.Any(reply => reply.IsCut), Notices = { replies.SelectMany(reply => reply.Notices) } }, "").ConfigureAwait(false);
+        await writer.WriteAsync(new FoundLogs { IsCut = newest.IsCut || replies.Any(reply => reply.IsCut), Notices = { replies.SelectMany(reply => reply.Notices) } }, "");
     }
 
     private FindLogsRequest Checked(FindLogsRequest request)
@@ -65,7 +65,7 @@ internal sealed class LogFinding(ClusterSession session, string datacenter)
         try
         {
             using var call = session.Channels.Client(collector.Id.Value, collector.Address).FindLogs(request, deadline: DateTime.UtcNow + Patience, cancellationToken: cancel);
-            while (await call.ResponseStream.MoveNext(cancel).ConfigureAwait(false))
+            while (await call.ResponseStream.MoveNext(cancel))
             {
                 found.MergeFrom(call.ResponseStream.Current);
             }

@@ -35,18 +35,18 @@ internal sealed class LogRelay(
     {
         if (request.Follow && (Placed(instance) is not { } first || !HasStarted(first)))
         {
-            await SayAsync($"{instance} is not running, 'pryvd component explain {instance}' shows why; waiting for output").ConfigureAwait(false);
+            await SayAsync($"{instance} is not running, 'pryvd component explain {instance}' shows why; waiting for output");
         }
 
-        for (var at = request.Follow ? await PlacedAsync(instance).ConfigureAwait(false) : Placed(instance); at is not null; at = await AgainAsync(at).ConfigureAwait(false))
+        for (var at = request.Follow ? await PlacedAsync(instance) : Placed(instance); at is not null; at = await AgainAsync(at))
         {
             try
             {
-                await CopyAsync(at).ConfigureAwait(false);
+                await CopyAsync(at);
             }
             catch (RpcException lost) when (IsAway(lost))
             {
-                await MissAsync(at, lost).ConfigureAwait(false);
+                await MissAsync(at, lost);
             }
 
             if (!request.Follow)
@@ -57,7 +57,7 @@ internal sealed class LogRelay(
 
         if (!_isBegun)
         {
-            await SayAsync(Silence(instance)).ConfigureAwait(false);
+            await SayAsync(Silence(instance));
         }
     }
 
@@ -82,11 +82,11 @@ internal sealed class LogRelay(
         {
             var isHere = at.Node.Value == session.NodeId;
             var output = isHere ? here(_next, over.Token) : ThereAsync(at, over.Token);
-            await (isHere ? AnswerAsync() : Task.CompletedTask).ConfigureAwait(false);
-            await foreach (var lines in output.ConfigureAwait(false))
+            await (isHere ? AnswerAsync() : Task.CompletedTask);
+            await foreach (var lines in output)
             {
                 _isAway = false;
-                await writer.WriteAsync(lines, "").ConfigureAwait(false);
+                await writer.WriteAsync(lines, "");
                 _isBegun = true;
                 _next.After = lines.Position.Length > 0 ? lines.Position : _next.After;
             }
@@ -98,8 +98,8 @@ internal sealed class LogRelay(
         }
         finally
         {
-            await over.CancelAsync().ConfigureAwait(false);
-            await watching.ConfigureAwait(false);
+            await over.CancelAsync();
+            await watching;
         }
     }
 
@@ -108,9 +108,9 @@ internal sealed class LogRelay(
         var node = session.Store.Read().State.Nodes.Find(at.Node)
             ?? throw Errors.NotFound($"The node of {at.Instance} is not known here (yet); try again.");
         using var call = session.Channels.Client(node.Id.Value, node.Address).ReadLogs(_next, cancellationToken: ct);
-        await call.ResponseHeadersAsync.ConfigureAwait(false);
-        await AnswerAsync().ConfigureAwait(false);
-        while (await call.ResponseStream.MoveNext(ct).ConfigureAwait(false))
+        await call.ResponseHeadersAsync;
+        await AnswerAsync();
+        while (await call.ResponseStream.MoveNext(ct))
         {
             yield return call.ResponseStream.Current;
         }
@@ -124,7 +124,7 @@ internal sealed class LogRelay(
     {
         if (!_isAnswered && !_isBegun)
         {
-            await context.WriteResponseHeadersAsync([]).ConfigureAwait(false);
+            await context.WriteResponseHeadersAsync([]);
         }
 
         _isAnswered = true;
@@ -139,11 +139,11 @@ internal sealed class LogRelay(
         {
             while (Placed(at.Instance)?.Node == at.Node)
             {
-                await Task.Delay(Pause, over.Token).ConfigureAwait(false);
+                await Task.Delay(Pause, over.Token);
             }
 
-            await Task.Delay(Pause, over.Token).ConfigureAwait(false);
-            await over.CancelAsync().ConfigureAwait(false);
+            await Task.Delay(Pause, over.Token);
+            await over.CancelAsync();
         }
         catch (OperationCanceledException)
         {
@@ -164,21 +164,21 @@ internal sealed class LogRelay(
         {
             _isAway = true;
             session.Parts.Logger.LogInformation("Waiting for the output of {Instance}: {Reason}", at.Instance, reason);
-            await SayAsync($"{reason} The output resumes when the node is back.").ConfigureAwait(false);
+            await SayAsync($"{reason} The output resumes when the node is back.");
         }
     }
 
     /// <summary>Waits briefly, then returns the instance's current assignment.</summary>
     private async Task<Assignment> AgainAsync(Assignment former)
     {
-        await Task.Delay(Pause, context.CancellationToken).ConfigureAwait(false);
-        var now = await PlacedAsync(former.Instance).ConfigureAwait(false);
+        await Task.Delay(Pause, context.CancellationToken);
+        var now = await PlacedAsync(former.Instance);
         if (now.Node != former.Node)
         {
             _left[former.Node.Value] = _next.After;
             (_next.After, _next.Tail, _isAway) = (_left.GetValueOrDefault(now.Node.Value, ""), 0, false);
             var name = session.Store.Read().State.Nodes.Find(now.Node)?.Name ?? now.Node.Value;
-            await SayAsync($"{former.Instance} is on node {name} now; its output from that node follows").ConfigureAwait(false);
+            await SayAsync($"{former.Instance} is on node {name} now; its output from that node follows");
         }
 
         return now;
@@ -199,7 +199,7 @@ internal sealed class LogRelay(
                 throw Errors.NotFound($"There is no instance {instance} any more.");
             }
 
-            await Task.Delay(Pause, context.CancellationToken).ConfigureAwait(false);
+            await Task.Delay(Pause, context.CancellationToken);
         }
     }
 

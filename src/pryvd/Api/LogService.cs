@@ -40,7 +40,7 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
     {
         try
         {
-            await read(session).ConfigureAwait(false);
+            await read(session);
         }
         catch (DriverException failure)
         {
@@ -96,8 +96,8 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
 
         // Reject an invalid position before anything is sent.
         _ = AfterOf(request);
-        await context.WriteResponseHeadersAsync([]).ConfigureAwait(false);
-        await CopyAsync(instance, request, writer, context).ConfigureAwait(false);
+        await context.WriteResponseHeadersAsync([]);
+        await CopyAsync(instance, request, writer, context);
     }
 
     private LogReader FilesOf(InstanceId instance) => new(new AgentPaths(Path.GetFullPath(host.Folder.Path)).LogsOf(instance), host.Clock);
@@ -120,9 +120,9 @@ internal sealed class LogService(NodeHost host, Watches watches) : Logs.LogsBase
 
     private async Task CopyAsync(InstanceId instance, ReadLogsRequest request, PatientWriter<LogLines> writer, ServerCallContext context)
     {
-        await foreach (var lines in OutputOf(instance, request, context.CancellationToken).ConfigureAwait(false))
+        await foreach (var lines in OutputOf(instance, request, context.CancellationToken))
         {
-            await writer.WriteAsync(lines, "").ConfigureAwait(false);
+            await writer.WriteAsync(lines, "");
         }
     }
 

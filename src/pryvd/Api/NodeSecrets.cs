@@ -31,7 +31,7 @@ internal sealed class NodeSecrets(ClusterState state, Node node, Func<IReadOnlyL
                 return;
             }
 
-            left.ExceptWith(await UsedByAsync(new Reading(order, facts, secrets), cancel).ConfigureAwait(false));
+            left.ExceptWith(await UsedByAsync(new Reading(order, facts, secrets), cancel));
         }
 
         if (left.Count > 0)
@@ -47,7 +47,7 @@ internal sealed class NodeSecrets(ClusterState state, Node node, Func<IReadOnlyL
 
     private static async Task<IEnumerable<VarName>> UsedByAsync(Reading reading, CancellationToken cancel)
     {
-        await reading.ValuesAsync(cancel).ConfigureAwait(false);
+        await reading.ValuesAsync(cancel);
         foreach (var file in reading.Order.Spec.Files)
         {
             // The instance's own node reports template errors. Secrets that were used before the error still count.

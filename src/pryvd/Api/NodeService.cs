@@ -48,7 +48,7 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
 
     public override async Task<ListNodesReply> ListNodes(ListNodesRequest request, ServerCallContext context)
     {
-        var (view, info) = await reads.BeginAsync(request.Mode, context).ConfigureAwait(false);
+        var (view, info) = await reads.BeginAsync(request.Mode, context);
         var reply = new ListNodesReply { Nodes = { view.State.Nodes.Living.Select(node => NodeMessages.Of(view.State, node)) }, Info = info };
         var machines = view.State.Machines.Select(found => NodeMessages.Of(found.Source, found.Machine, view.State)).Where(machine => !machine.Joined || machine.MissingSinceMs > 0).ToList();
         reply.Machines.AddRange(ReplySize.Fitting(machines, machine => machine.CalculateSize(), reply.CalculateSize()));
@@ -60,7 +60,7 @@ internal sealed class NodeService(NodeHost host, Reads reads, Writes writes, Wat
     public override async Task<GetNodeReply> GetNode(GetNodeRequest request, ServerCallContext context)
     {
         RequireName(request.Node);
-        var (view, info) = await reads.BeginAsync(request.Mode, context).ConfigureAwait(false);
+        var (view, info) = await reads.BeginAsync(request.Mode, context);
         var node = view.State.Nodes.Find(request.Node)
             ?? throw Errors.NotFound(view.State.FindMachine(request.Node) is var (source, _)
                 ? $"{request.Node} is not a node yet, only a machine that source {source.Name} lists. It becomes a node when it joins with a token: see 'pryvd join --help'."

@@ -21,7 +21,7 @@ internal sealed class ProgramService(NodeHost host, AuditLog audit) : Programs.P
 
     public override async Task RunProgram(IAsyncStreamReader<ProgramInput> requestStream, IServerStreamWriter<ProgramOutput> responseStream, ServerCallContext context)
     {
-        if (!await requestStream.MoveNext(context.CancellationToken).ConfigureAwait(false) || requestStream.Current.Order is not { Command.Count: < MostWords } order)
+        if (!await requestStream.MoveNext(context.CancellationToken) || requestStream.Current.Order is not { Command.Count: < MostWords } order)
         {
             throw Errors.Invalid($"The first message must be the command to run, with at most {MostWords} words.");
         }
@@ -35,7 +35,7 @@ internal sealed class ProgramService(NodeHost host, AuditLog audit) : Programs.P
         order.Instance = $"{instance}";
         await (node.Id.Value == session.NodeId
             ? host.Workloads.RunProgramAsync(order, requestStream, responseStream, context.CancellationToken)
-            : RunThereAsync(session, node, (order, AuditLog.NameOf(caller)), requestStream, responseStream, context.CancellationToken)).ConfigureAwait(false);
+            : RunThereAsync(session, node, (order, AuditLog.NameOf(caller)), requestStream, responseStream, context.CancellationToken));
     }
 
     /// <summary>Formats the command for the audit log.</summary>
@@ -59,12 +59,12 @@ internal sealed class ProgramService(NodeHost host, AuditLog audit) : Programs.P
         var sending = Task.CompletedTask;
         try
         {
-            await call.RequestStream.WriteAsync(new StreamPiece { Opening = new StreamOpening { What = ProgramPieces.Name, Caller = asked.Caller }, Input = new ProgramInput { Order = order } }, life.Token).ConfigureAwait(false);
+            await call.RequestStream.WriteAsync(new StreamPiece { Opening = new StreamOpening { What = ProgramPieces.Name, Caller = asked.Caller }, Input = new ProgramInput { Order = order } }, life.Token);
             sending = SendAsync(from, call.RequestStream, life);
-            while (await call.ResponseStream.MoveNext(life.Token).ConfigureAwait(false))
+            while (await call.ResponseStream.MoveNext(life.Token))
             {
                 var said = ProgramPieces.OutputOf(call.ResponseStream.Current);
-                await to.WriteAsync(said, life.Token).ConfigureAwait(false);
+                await to.WriteAsync(said, life.Token);
                 if (said.End is not null)
                 {
                     return;
@@ -81,7 +81,7 @@ internal sealed class ProgramService(NodeHost host, AuditLog audit) : Programs.P
         }
         finally
         {
-            await life.CancelAsync().ConfigureAwait(false);
+            await life.CancelAsync();
             await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -91,19 +91,19 @@ internal sealed class ProgramService(NodeHost host, AuditLog audit) : Programs.P
     {
         try
         {
-            while (await from.MoveNext(life.Token).ConfigureAwait(false))
+            while (await from.MoveNext(life.Token))
             {
                 foreach (var piece in ProgramPieces.Of(from.Current))
                 {
-                    await to.WriteAsync(piece, life.Token).ConfigureAwait(false);
+                    await to.WriteAsync(piece, life.Token);
                 }
             }
 
-            await to.CompleteAsync().ConfigureAwait(false);
+            await to.CompleteAsync();
         }
         catch
         {
-            await life.CancelAsync().ConfigureAwait(false);
+            await life.CancelAsync();
             throw;
         }
     }

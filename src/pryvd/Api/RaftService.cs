@@ -38,7 +38,7 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
     public override async Task<GetDigestReply> GetDigest(GetDigestRequest request, ServerCallContext context)
     {
         var store = host.RequireStore();
-        await store.WaitAppliedAsync(new LogIndex(request.AtLeast), context.CancellationToken).ConfigureAwait(false);
+        await store.WaitAppliedAsync(new LogIndex(request.AtLeast), context.CancellationToken);
         var digest = store.Digest;
         return new GetDigestReply { Index = digest.Index.Value, Digest = digest.Hex };
     }
@@ -52,17 +52,17 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
             throw Errors.Conflict($"This node's state cannot be used for recovery: {host.Problem}");
         }
 
-        if (!await RecoverFlow.IsLeaderlessAsync(session, context.CancellationToken).ConfigureAwait(false))
+        if (!await RecoverFlow.IsLeaderlessAsync(session, context.CancellationToken))
         {
             throw Errors.Conflict("The cluster has a leader that this node can reach; there is nothing to recover.");
         }
 
-        await RecoverFlow.RequireAloneAsync(session, context.CancellationToken).ConfigureAwait(false);
+        await RecoverFlow.RequireAloneAsync(session, context.CancellationToken);
         RecoverFlow.RequireKeys(host, session, request.RecoveryKey, keep: request.Confirm);
         var plan = RecoverFlow.Plan(session);
         if (request.Confirm)
         {
-            await RecoverFlow.RunAsync(host, session).ConfigureAwait(false);
+            await RecoverFlow.RunAsync(host, session);
             plan.Message = $"Epoch {plan.Epoch} has started with only this node. Let the others rejoin: on each, stop pryvd, move its log and state away, keep its identity, start pryvd.";
         }
 
@@ -73,7 +73,7 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
     {
         var session = host.RequireMember();
         var target = Target(session, request.Node);
-        var result = await session.Runner.TransferAsync(target).ConfigureAwait(false);
+        var result = await session.Runner.TransferAsync(target);
         switch (result.Status)
         {
             case ProposalStatus.NotLeader: throw new NotLeaderException();
@@ -84,7 +84,7 @@ internal sealed class RaftService(NodeHost host, LeaderCalls leader) : Pryv.V1.R
         var giveUp = Deadline.In(TransferPatience);
         while ((session.Runner.Status.IsTransferring || session.Runner.Status.Leader.IsNone) && !giveUp.IsOver)
         {
-            await Task.Delay(5, cancel).ConfigureAwait(false);
+            await Task.Delay(5, cancel);
         }
 
         var now = session.Runner.Status.Leader;

@@ -27,7 +27,7 @@ public sealed class Reads(NodeHost host)
         }
 
         var session = host.RequireSession();
-        await ConfirmAsync(session, context).ConfigureAwait(false);
+        await ConfirmAsync(session, context);
         if (host.Session != session)
         {
             // The confirmation applies to the previous session. The state of the new session may be older.
@@ -46,7 +46,7 @@ public sealed class Reads(NodeHost host)
         {
             try
             {
-                if (await session.ReadIndexAsync().WaitAsync(giveUp.Left, context.CancellationToken).ConfigureAwait(false) is not null)
+                if (await session.ReadIndexAsync().WaitAsync(giveUp.Left, context.CancellationToken) is not null)
                 {
                     return;
                 }
@@ -61,7 +61,7 @@ public sealed class Reads(NodeHost host)
                 throw Unconfirmed(session);
             }
 
-            await Task.Delay(Pause, context.CancellationToken).ConfigureAwait(false);
+            await Task.Delay(Pause, context.CancellationToken);
         }
     }
 

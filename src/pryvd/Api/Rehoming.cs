@@ -39,8 +39,8 @@ internal sealed class Rehoming(NodeHost host, LeaderCalls leader)
 
         var actor = Caller.Of(context, host.RequireSession().NodeName);
         var request = new MoveInstanceRequest { Instance = instance.ToString(), To = to, Cause = cause, WithoutData = true, MayLeave = mayLeave };
-        var reply = await leader.CallAsync<WriteReply>(MoveMethod, request, actor, context.Deadline, context.CancellationToken).ConfigureAwait(false);
-        await EndAsync(reply.Versions[0], Deadline.Of(context.Deadline, Margin, Patience), context.CancellationToken).ConfigureAwait(false);
+        var reply = await leader.CallAsync<WriteReply>(MoveMethod, request, actor, context.Deadline, context.CancellationToken);
+        await EndAsync(reply.Versions[0], Deadline.Of(context.Deadline, Margin, Patience), context.CancellationToken);
         return true;
     }
 
@@ -85,7 +85,7 @@ internal sealed class Rehoming(NodeHost host, LeaderCalls leader)
                     return;
                 }
 
-                await store.WaitAppliedAsync(view.Position.Index.Next(), patience.Token).ConfigureAwait(false);
+                await store.WaitAppliedAsync(view.Position.Index.Next(), patience.Token);
             }
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)

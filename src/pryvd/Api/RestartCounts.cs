@@ -27,7 +27,7 @@ internal sealed class RestartCounts(NodeHost host, LeaderCalls leader)
         {
             var until = DateTime.UtcNow + Patience;
             return await leader.CallAsync<GetRestartsReply>(
-                Method, new GetRestartsRequest(), Caller.Of(context, host.RequireSession().NodeName), until < context.Deadline ? until : context.Deadline, context.CancellationToken).ConfigureAwait(false);
+                Method, new GetRestartsRequest(), Caller.Of(context, host.RequireSession().NodeName), until < context.Deadline ? until : context.Deadline, context.CancellationToken);
         }
         catch (RpcException) when (!context.CancellationToken.IsCancellationRequested)
         {

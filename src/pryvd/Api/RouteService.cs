@@ -35,7 +35,7 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
         var state = session.Store.Read().State;
         var nodes = state.Running.Assignments.All.Where(held => held.Spec.Traffic.Length > 0).Select(held => held.Node).Distinct().Select(state.Nodes.Find).OfType<Model.Node>().ToList();
         var reply = new GetTrafficReply();
-        foreach (var (node, traffic) in await Task.WhenAll(nodes.Select((node, position) => TrafficOfAsync(session, node, position < MostProxies, context))).ConfigureAwait(false))
+        foreach (var (node, traffic) in await Task.WhenAll(nodes.Select((node, position) => TrafficOfAsync(session, node, position < MostProxies, context))))
         {
             reply.Traffic.AddRange(traffic ?? []);
             reply.Missing.AddRange(traffic is null ? [node.Name] : Array.Empty<string>());
@@ -54,7 +54,7 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
         try
         {
             return (node, !isAsked ? null : (await session.Channels.Client(node.Id.Value, node.Address)
-                .ReadTrafficAsync(new GetTrafficRequest(), deadline: DateTime.UtcNow + Patience, cancellationToken: context.CancellationToken).ResponseAsync.ConfigureAwait(false)).Traffic);
+                .ReadTrafficAsync(new GetTrafficRequest(), deadline: DateTime.UtcNow + Patience, cancellationToken: context.CancellationToken).ResponseAsync).Traffic);
         }
         catch (RpcException)
         {
@@ -64,9 +64,9 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
 
     private static async Task FollowAsync(ClusterSession session, PatientWriter<ListRoutesReply> writer, ServerCallContext context)
     {
-        await context.WriteResponseHeadersAsync([]).ConfigureAwait(false);
+        await context.WriteResponseHeadersAsync([]);
         var (seen, told) = ((ClusterState?)null, (IReadOnlyList<Route>)[]);
-        await foreach (var view in EventFeed.StatesAsync(session, context.CancellationToken).ConfigureAwait(false))
+        await foreach (var view in EventFeed.StatesAsync(session, context.CancellationToken))
         {
             if (seen is not null && IsSame(seen, view.State))
             {
@@ -76,7 +76,7 @@ internal sealed class RouteService(NodeHost host, Watches watches) : Routes.Rout
             var table = RouteTable.Of(view.State);
             if (seen is null || !table.SequenceEqual(told))
             {
-                await writer.WriteAsync(Reply(view, table), "").ConfigureAwait(false);
+                await writer.WriteAsync(Reply(view, table), "");
             }
 
             (seen, told) = (view.State, table);

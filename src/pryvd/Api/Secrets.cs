@@ -38,7 +38,7 @@ internal sealed class Secrets(NodeHost host, LeaderCalls leader, AuditLog audit)
     /// </summary>
     public async Task<string> OpenAsync(ExtraVar item, ServerCallContext context) => !item.IsSecret
         ? item.Json
-        : (await _opening.OpenAsync([item], Caller.Of(context, host.RequireSession().NodeName), context.Deadline, context.CancellationToken).ConfigureAwait(false))[0];
+        : (await _opening.OpenAsync([item], Caller.Of(context, host.RequireSession().NodeName), context.Deadline, context.CancellationToken))[0];
 
     /// <summary>
     /// Converts variables to API messages. Secrets are revealed only on request, and each reveal is written to the audit log.
@@ -54,7 +54,7 @@ internal sealed class Secrets(NodeHost host, LeaderCalls leader, AuditLog audit)
         }
 
         var caller = Caller.Of(context, host.RequireSession().NodeName);
-        var values = await _opening.OpenAsync(secret.ConvertAll(i => items[i]), caller, context.Deadline, context.CancellationToken).ConfigureAwait(false);
+        var values = await _opening.OpenAsync(secret.ConvertAll(i => items[i]), caller, context.Deadline, context.CancellationToken);
         foreach (var (i, value) in secret.Zip(values).Concat(masked.Select(i => (i, items[i].Json))))
         {
             audit.Revealed(caller, items[i].Name);
@@ -73,7 +73,7 @@ internal sealed class Secrets(NodeHost host, LeaderCalls leader, AuditLog audit)
             ?? throw Errors.NotFound($"Cannot decrypt secrets for node {actor.Node}: the node does not exist.");
         if (!node.MayOperate())
         {
-            await new NodeSecrets(state, node, OpenHereAsync).RequireAsync(request.Vars.Select(item => VarRequests.Name(item.Scope, item.Key)), cancel).ConfigureAwait(false);
+            await new NodeSecrets(state, node, OpenHereAsync).RequireAsync(request.Vars.Select(item => VarRequests.Name(item.Scope, item.Key)), cancel);
         }
 
         var receiver = new CertifiedName(session.Identity.Cluster.ClusterId, node.Id.Value);

@@ -49,7 +49,7 @@ internal sealed class ServiceStatus : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _timer.Dispose();
-        await _running.ConfigureAwait(false);
+        await _running;
     }
 
     private static string Running(ClusterSession session)
@@ -64,7 +64,7 @@ internal sealed class ServiceStatus : IAsyncDisposable
 
     private async Task FollowAsync()
     {
-        while (await _timer.WaitForNextTickAsync().ConfigureAwait(false))
+        while (await _timer.WaitForNextTickAsync())
         {
             var now = _status();
             if (now != _said)

@@ -30,9 +30,9 @@ internal sealed class SnapshotService(NodeHost host, WatchLimits limits) : Snaps
             }
 
             var session = host.RequireSession();
-            await Reads.ConfirmAsync(session, context).ConfigureAwait(false);
-            await using var file = await TakeAsync(session, context.CancellationToken).ConfigureAwait(false);
-            await SendAsync(file, new PatientWriter<SnapshotChunk>(responseStream, limits.Patience, context), context.CancellationToken).ConfigureAwait(false);
+            await Reads.ConfirmAsync(session, context);
+            await using var file = await TakeAsync(session, context.CancellationToken);
+            await SendAsync(file, new PatientWriter<SnapshotChunk>(responseStream, limits.Patience, context), context.CancellationToken);
         }
         finally
         {
@@ -48,7 +48,7 @@ internal sealed class SnapshotService(NodeHost host, WatchLimits limits) : Snaps
         var path = Path.Combine(host.Folder.SnapshotsPath, $"save-{Guid.NewGuid():N}.db");
         try
         {
-            await Task.Run(() => session.Store.SaveSnapshot(path, cancel), cancel).ConfigureAwait(false);
+            await Task.Run(() => session.Store.SaveSnapshot(path, cancel), cancel);
             return new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete, 1, FileOptions.Asynchronous);
         }
         catch (SnapshotException failure)
@@ -71,9 +71,9 @@ internal sealed class SnapshotService(NodeHost host, WatchLimits limits) : Snaps
         var total = file.Length;
         for (var offset = 0L; offset < total;)
         {
-            var length = await file.ReadAtLeastAsync(buffer, (int)Math.Min(ChunkBytes, total - offset), throwOnEndOfStream: true, cancel).ConfigureAwait(false);
+            var length = await file.ReadAtLeastAsync(buffer, (int)Math.Min(ChunkBytes, total - offset), throwOnEndOfStream: true, cancel);
             var chunk = new SnapshotChunk { Data = ByteString.CopyFrom(buffer, 0, length), Offset = offset, Total = total };
-            await writer.WriteAsync(chunk, "").ConfigureAwait(false);
+            await writer.WriteAsync(chunk, "");
             offset += length;
         }
     }

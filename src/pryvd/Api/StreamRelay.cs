@@ -21,7 +21,7 @@ internal sealed class StreamRelay(NodeHost host, AuditLog audit) : ProgramStream
             throw new RpcException(new Status(StatusCode.PermissionDenied, "Only root may connect to processes on other nodes."));
         }
 
-        if (!await requestStream.MoveNext(context.CancellationToken).ConfigureAwait(false) || requestStream.Current.Opening is not { } opening)
+        if (!await requestStream.MoveNext(context.CancellationToken) || requestStream.Current.Opening is not { } opening)
         {
             throw Errors.Invalid("The first message of a stream must be the opening request.");
         }
@@ -37,14 +37,14 @@ internal sealed class StreamRelay(NodeHost host, AuditLog audit) : ProgramStream
         var sending = SendAsync(requestStream, call.RequestStream, life.Token);
         try
         {
-            while (await call.ResponseStream.MoveNext(life.Token).ConfigureAwait(false))
+            while (await call.ResponseStream.MoveNext(life.Token))
             {
-                await responseStream.WriteAsync(call.ResponseStream.Current, life.Token).ConfigureAwait(false);
+                await responseStream.WriteAsync(call.ResponseStream.Current, life.Token);
             }
         }
         finally
         {
-            await life.CancelAsync().ConfigureAwait(false);
+            await life.CancelAsync();
             await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -53,9 +53,9 @@ internal sealed class StreamRelay(NodeHost host, AuditLog audit) : ProgramStream
     {
         do
         {
-            await to.WriteAsync(from.Current, cancel).ConfigureAwait(false);
+            await to.WriteAsync(from.Current, cancel);
         }
-        while (await from.MoveNext(cancel).ConfigureAwait(false));
-        await to.CompleteAsync().ConfigureAwait(false);
+        while (await from.MoveNext(cancel));
+        await to.CompleteAsync();
     }
 }

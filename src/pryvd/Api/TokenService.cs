@@ -40,7 +40,7 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
 
     public override async Task<ListTokensReply> ListTokens(ListTokensRequest request, ServerCallContext context)
     {
-        var (view, info) = await reads.BeginAsync(request.Mode, context).ConfigureAwait(false);
+        var (view, info) = await reads.BeginAsync(request.Mode, context);
         var now = host.RequireSession().Time.NowMs;
         var tokens = view.State.Tokens.Values.OrderByDescending(token => token.Created).Select(token => Message(token, now));
         return new ListTokensReply { Tokens = { tokens }, Info = info };
@@ -65,7 +65,7 @@ internal sealed class TokenService(NodeHost host, LeaderCalls leader, Reads read
             Role = RoleOf(request).Word(),
             ExpiresMs = (session.Time.Now + LifeOf(request)).ToUnixTimeMilliseconds(),
         };
-        await writes.CommitAsync(envelope, cancel).ConfigureAwait(false);
+        await writes.CommitAsync(envelope, cancel);
         return Reply(token, session);
     }
 

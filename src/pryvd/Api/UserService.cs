@@ -60,7 +60,7 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
 
         // The component is chosen here, so that the reply can name the instances.
         request.Component = UserRequests.Add(host.RequireSession().Store.Read().State, request).Component;
-        var reply = await writes.SendAsync<WriteReply>(request, Subject(request.Component, [.. request.Users.Select(user => user.Name)]), context).ConfigureAwait(false);
+        var reply = await writes.SendAsync<WriteReply>(request, Subject(request.Component, [.. request.Users.Select(user => user.Name)]), context);
         return new AddUsersReply
         {
             Index = reply.Index,
@@ -107,7 +107,7 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
     public override async Task<GetUserReply> GetUser(GetUserRequest request, ServerCallContext context)
     {
         var name = UserRequests.Name(request.Name);
-        var (view, info) = await reads.BeginAsync(new ReadMode { Stale = true }, context).ConfigureAwait(false);
+        var (view, info) = await reads.BeginAsync(new ReadMode { Stale = true }, context);
         var homes = Find(view, request.Component, name).Select(user => UserMessages.Home(view.State, user)).ToList();
         return homes.Count > 0 ? new GetUserReply { Homes = { homes }, Info = info } : throw Unknown(request.Component, name.Text);
     }
@@ -117,7 +117,7 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
         var limit = ReplySize.Limit(request.PageSize, DefaultPage, ReadView.MaxPage, "page_size");
         InstanceId? home = request.Instance.Length > 0 ? Requested.Instance(request.Instance) : null;
         var component = home?.Component ?? request.Component;
-        var (view, info) = await reads.BeginAsync(new ReadMode { Stale = true }, context).ConfigureAwait(false);
+        var (view, info) = await reads.BeginAsync(new ReadMode { Stale = true }, context);
         if (request.Prefix.Length > 0 && component.Length == 0)
         {
             component = UserRequests.Component(view.State, "");
@@ -155,7 +155,7 @@ internal sealed class UserService(NodeHost host, LeaderCalls leader, Reads reads
 
         var envelope = RequestIds.Envelope(request.RequestId, actor, request.Cause.Length > 0 ? request.Cause : "user move");
         envelope.PutJob = job;
-        var reply = await writes.CommitAsync(envelope, cancel).ConfigureAwait(false);
+        var reply = await writes.CommitAsync(envelope, cancel);
         return new WriteReply { Index = reply.Index, Versions = { reply.Versions } };
     }
 

@@ -27,22 +27,22 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     public override async Task<WriteReply> SetVars(SetVarsRequest request, ServerCallContext context)
     {
         var asked = VarRequests.Writes(request);
-        var (before, _) = await reads.BeginAsync(new ReadMode { Stale = true }, context).ConfigureAwait(false);
+        var (before, _) = await reads.BeginAsync(new ReadMode { Stale = true }, context);
         var names = asked.ConvertAll(write => VarRequests.Name(write.Scope, write.Key));
         var kept = KeepSecrets(request, names, before);
-        var reply = await writes.SendAsync<WriteReply>(request, asked.Count == 1 ? Subject(asked[0]) : Subjects(asked), context, SetMethod).ConfigureAwait(false);
+        var reply = await writes.SendAsync<WriteReply>(request, asked.Count == 1 ? Subject(asked[0]) : Subjects(asked), context, SetMethod);
         reply.Notes.AddRange(kept);
-        return await WithUsesAsync(reply, before, names, context).ConfigureAwait(false);
+        return await WithUsesAsync(reply, before, names, context);
     }
 
     public override async Task<WriteReply> DeleteVar(DeleteVarRequest request, ServerCallContext context)
     {
         var name = VarRequests.Name(request.Scope, request.Key);
-        var (before, _) = await reads.BeginAsync(new ReadMode { Stale = true }, context).ConfigureAwait(false);
+        var (before, _) = await reads.BeginAsync(new ReadMode { Stale = true }, context);
         try
         {
-            var reply = await writes.SendAsync<WriteReply>(request, $"var/{name.Scope}/{name.Key}", context).ConfigureAwait(false);
-            return await WithUsesAsync(reply, before, [name], context).ConfigureAwait(false);
+            var reply = await writes.SendAsync<WriteReply>(request, $"var/{name.Scope}/{name.Key}", context);
+            return await WithUsesAsync(reply, before, [name], context);
         }
         catch (RpcException refused) when (refused.StatusCode == StatusCode.NotFound)
         {
@@ -54,7 +54,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     public override async Task<RollbackVarReply> RollbackVar(RollbackVarRequest request, ServerCallContext context)
     {
         var name = VarRequests.Name(request.Scope, request.Key);
-        var (view, _) = await reads.BeginAsync(new ReadMode(), context).ConfigureAwait(false);
+        var (view, _) = await reads.BeginAsync(new ReadMode(), context);
         var history = view.VarHistory(name, isWhole: true);
         if (history.Count == 0)
         {
@@ -74,16 +74,16 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
             Secret = former.IsSecret || history.Any(item => item.Version > former.Version && item.IsSecret),
             IfVersion = request.HasIfVersion ? request.IfVersion : currentVersion,
         };
-        var reply = await SetVars(new SetVarsRequest { RequestId = request.RequestId, Vars = { set } }, context).ConfigureAwait(false);
+        var reply = await SetVars(new SetVarsRequest { RequestId = request.RequestId, Vars = { set } }, context);
         return new RollbackVarReply { Index = reply.Index, Version = reply.Versions[0], Former = former.Version, Notes = { reply.Notes } };
     }
 
     public override async Task<GetVarReply> GetVar(GetVarRequest request, ServerCallContext context)
     {
         var name = VarRequests.Name(request.Scope, request.Key);
-        var (view, info) = await reads.BeginAsync(request.Mode, context).ConfigureAwait(false);
+        var (view, info) = await reads.BeginAsync(request.Mode, context);
         var item = view.State.Vars.Find(name) ?? throw Unknown(view.State.Vars, name);
-        var shown = await secrets.ShowAsync([item], request.Reveal, context).ConfigureAwait(false);
+        var shown = await secrets.ShowAsync([item], request.Reveal, context);
         return new GetVarReply { Var = shown[0], Info = info };
     }
 
@@ -101,10 +101,10 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
             throw Errors.Invalid($"'{Clip.To(request.PageToken, 80)}' is not a valid page token; use the one from the previous reply, or omit it for the first page.");
         }
 
-        var (view, info) = await reads.BeginAsync(request.Mode, context).ConfigureAwait(false);
+        var (view, info) = await reads.BeginAsync(request.Mode, context);
         var page = view.Vars(scope, request.Prefix, request.PageToken, limit);
         var items = ReplySize.Fitting(page.Vars, item => VarMessages.Size(item, request.MostCharacters));
-        var shown = await secrets.ShowAsync(items, request.Reveal, context).ConfigureAwait(false);
+        var shown = await secrets.ShowAsync(items, request.Reveal, context);
         return new ListVarsReply
         {
             Vars = { shown.Select(item => VarMessages.Cut(item, request.MostCharacters)) },
@@ -116,7 +116,7 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
     public override async Task<GetVarHistoryReply> GetVarHistory(GetVarHistoryRequest request, ServerCallContext context)
     {
         var name = VarRequests.Name(request.Scope, request.Key);
-        var (view, info) = await reads.BeginAsync(request.Mode, context).ConfigureAwait(false);
+        var (view, info) = await reads.BeginAsync(request.Mode, context);
         var history = view.VarHistory(name);
         if (history.Count == 0)
         {
@@ -135,11 +135,11 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
             throw Errors.Invalid("Specify a valid node name and, optionally, a component name; names have letters, digits and ._-.");
         }
 
-        var (view, info) = await reads.BeginAsync(request.Mode, context).ConfigureAwait(false);
+        var (view, info) = await reads.BeginAsync(request.Mode, context);
         var resolved = view.Resolve(KnownNode(view.State, request.Node), request.Component);
         var items = resolved.SelectMany(one => one.Hidden.Prepend(one.Winner)).ToList();
         ReplySize.Require(items.Sum(item => (long)VarMessages.Size(item)), $"The variable list of node {request.Node}", "list it by scope, in pages");
-        var shown = await secrets.ShowAsync(items, request.Reveal, context).ConfigureAwait(false);
+        var shown = await secrets.ShowAsync(items, request.Reveal, context);
         return Reply(resolved, shown, info);
     }
 
@@ -188,8 +188,8 @@ internal sealed class VarService(Reads reads, Writes writes, Watches watches, Se
 
         try
         {
-            var (after, _) = await reads.BeginAsync(new ReadMode(), context).ConfigureAwait(false);
-            reply.Notes.AddRange(await VarUses.OfAsync(before.State, after.State, names, context.CancellationToken).ConfigureAwait(false));
+            var (after, _) = await reads.BeginAsync(new ReadMode(), context);
+            reply.Notes.AddRange(await VarUses.OfAsync(before.State, after.State, names, context.CancellationToken));
         }
         catch (Exception failure) when (failure is RpcException or OperationCanceledException)
         {

@@ -37,7 +37,7 @@ internal static class VarUses
             var broken = new SortedDictionary<string, string>(StringComparer.Ordinal);
             foreach (var held in users.SelectMany(component => component.Take(MostTried)))
             {
-                if (!broken.ContainsKey(held.Instance.Component) && await ProblemAsync(after, held, cancel).ConfigureAwait(false) is { Length: > 0 } problem && await ProblemAsync(before, held, cancel).ConfigureAwait(false) == "")
+                if (!broken.ContainsKey(held.Instance.Component) && await ProblemAsync(after, held, cancel) is { Length: > 0 } problem && await ProblemAsync(before, held, cancel) == "")
                 {
                     broken[held.Instance.Component] = problem;
                 }
@@ -87,7 +87,7 @@ internal static class VarUses
         foreach (var order in PartOrders.Of(held))
         {
             var reading = new Reading(order, facts, OpenedSecrets.Masked);
-            if ((await reading.ValuesAsync(cancel).ConfigureAwait(false)).Problem is { Length: > 0 } problem)
+            if ((await reading.ValuesAsync(cancel)).Problem is { Length: > 0 } problem)
             {
                 return problem;
             }
@@ -96,7 +96,7 @@ internal static class VarUses
             {
                 try
                 {
-                    await reading.RenderAsync(file, cancel).ConfigureAwait(false);
+                    await reading.RenderAsync(file, cancel);
                 }
                 catch (ConfigurationException failure)
                 {

@@ -16,8 +16,8 @@ internal sealed record WatchStart(ReadView View, EventPosition Position, bool Is
     /// </summary>
     public static async Task<WatchStart> AtAsync(ClusterSession session, string since, ServerCallContext context)
     {
-        var start = since.Length > 0 ? After(session, since) : await NowAsync(session, context).ConfigureAwait(false);
-        await context.WriteResponseHeadersAsync([]).ConfigureAwait(false);
+        var start = since.Length > 0 ? After(session, since) : await NowAsync(session, context);
+        await context.WriteResponseHeadersAsync([]);
         return start;
     }
 
@@ -32,7 +32,7 @@ internal sealed record WatchStart(ReadView View, EventPosition Position, bool Is
     /// <summary>Starts after every write that was acknowledged before the call.</summary>
     private static async Task<WatchStart> NowAsync(ClusterSession session, ServerCallContext context)
     {
-        await Reads.ConfirmAsync(session, context).ConfigureAwait(false);
+        await Reads.ConfirmAsync(session, context);
         var view = session.Store.Read();
         return new WatchStart(view, view.Now, IsFromNow: true);
     }

@@ -27,7 +27,7 @@ internal sealed class Watches(NodeHost host, WatchLimits limits)
                     StatusCode.ResourceExhausted, $"This node already serves {limits.AtOnce} watches; close some, or watch on another node."));
             }
 
-            await watch(host.RequireSession()).ConfigureAwait(false);
+            await watch(host.RequireSession());
         }
         catch (StoreException failure)
         {

@@ -42,7 +42,7 @@ internal sealed class Writes(NodeHost host, LeaderCalls leader)
             envelope.Cause = RequestIds.Signed(envelope.Cause, actor);
 
             // The continuation runs on the apply thread, so it must do no more than reply and write the audit entry.
-            var reply = LeaderCalls.ReplyOf(await host.RequireSession().ProposeAsync(envelope).WaitAsync(cancel).ConfigureAwait(false));
+            var reply = LeaderCalls.ReplyOf(await host.RequireSession().ProposeAsync(envelope).WaitAsync(cancel));
             return new WriteReply { Index = reply.Index, Versions = { reply.Versions } };
         }, isQuick: true);
 

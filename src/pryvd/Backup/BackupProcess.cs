@@ -37,11 +37,11 @@ public static class BackupProcess
             var repository = new Repository(environment(Repository.NameVariable) ?? environment(Repository.PlaceVariable) ?? "", key, order.Options) { TakesSurroundings = true };
             say(order.Action switch
             {
-                BackupOrder.Save => await SaveAsync(new Saving(repository, say) { Now = Now }, order, Environment.CurrentDirectory, around, say, cancel).ConfigureAwait(false),
-                BackupOrder.Fetch => await new Fetching(repository, say).RunAsync(order.Copy, order.Target, cancel).ConfigureAwait(false),
+                BackupOrder.Save => await SaveAsync(new Saving(repository, say) { Now = Now }, order, Environment.CurrentDirectory, around, say, cancel),
+                BackupOrder.Fetch => await new Fetching(repository, say).RunAsync(order.Copy, order.Target, cancel),
                 BackupOrder.Tidy => await new Tidying(repository) { Subjects = order.Subjects ?? BackupSubjects.Unknown }
-                    .RunAsync(order.Subject, order.Keep, Now(), cancel).ConfigureAwait(false),
-                BackupOrder.Forget => await new Forgetting(repository, say).RunAsync(order, Now(), cancel).ConfigureAwait(false),
+                    .RunAsync(order.Subject, order.Keep, Now(), cancel),
+                BackupOrder.Forget => await new Forgetting(repository, say).RunAsync(order, Now(), cancel),
                 _ => throw new JsonException($"This version does not support the backup action '{order.Action}'."),
             });
             return 0;
@@ -65,11 +65,11 @@ public static class BackupProcess
     /// </summary>
     internal static async Task<string> SaveAsync(Saving saving, BackupOrder order, string folder, ISurroundings? around, Action<string> say, CancellationToken cancel)
     {
-        await saving.WaitAsync(cancel).ConfigureAwait(false);
+        await saving.WaitAsync(cancel);
         var why = "";
         if (around is not null && order.Beside.Length > 0)
         {
-            (var saved, why) = await new MomentSaving(saving, order, folder, around.HoldAsync).RunAsync(cancel).ConfigureAwait(false);
+            (var saved, why) = await new MomentSaving(saving, order, folder, around.HoldAsync).RunAsync(cancel);
             if (saved is not null)
             {
                 return saved;
@@ -79,7 +79,7 @@ public static class BackupProcess
         }
 
         var tagged = order with { Tags = [.. order.Tags, order.IsWritten ? SavedCopy.TornTag : SavedCopy.OneMomentTag] };
-        var words = await SaveAsItLiesAsync(saving, tagged, folder, around, cancel).ConfigureAwait(false);
+        var words = await SaveAsItLiesAsync(saving, tagged, folder, around, cancel);
         return order.IsWritten ? $"{words}; {BackupSettings.Torn}: {why}" : words;
     }
 
@@ -88,8 +88,8 @@ public static class BackupProcess
         var unseen = new UnseenWrites(folder, order.Paths, DateTimeOffset.UtcNow);
         try
         {
-            async Task<string> RunAsync(CancellationToken stop) => (await saving.RunAsync(order, folder, null, stop).ConfigureAwait(false)).Words;
-            return await (around?.DuringAsync(RunAsync, cancel) ?? RunAsync(cancel)).ConfigureAwait(false);
+            async Task<string> RunAsync(CancellationToken stop) => (await saving.RunAsync(order, folder, null, stop)).Words;
+            return await (around?.DuringAsync(RunAsync, cancel) ?? RunAsync(cancel));
         }
         finally
         {

@@ -18,8 +18,8 @@ public sealed class Copies(Repository repository)
     public async Task<IReadOnlyList<SavedCopy>> ListAsync(CancellationToken cancel)
     {
         // Only the connection check has a timeout, because listing many backups can take long.
-        await OpenAsync(cancel).ConfigureAwait(false);
-        return SavedCopy.ReadAll(await new Restic(repository).AskAsync(["snapshots", "--json", "--no-lock"], cancel).ConfigureAwait(false));
+        await OpenAsync(cancel);
+        return SavedCopy.ReadAll(await new Restic(repository).AskAsync(["snapshots", "--json", "--no-lock"], cancel));
     }
 
     /// <summary>Restores one backup into a new folder.</summary>
@@ -34,7 +34,7 @@ public sealed class Copies(Repository repository)
     {
         try
         {
-            await OpenAsync(cancel).ConfigureAwait(false);
+            await OpenAsync(cancel);
             return true;
         }
         catch (ResticException missing) when (missing.IsMissing)
@@ -54,7 +54,7 @@ public sealed class Copies(Repository repository)
     /// <exception cref="ResticException">Some backups may still exist.</exception>
     public async Task DeleteAsync(IEnumerable<SavedCopy> copies, Action<string> say, CancellationToken cancel)
     {
-        await OpenAsync(cancel).ConfigureAwait(false);
+        await OpenAsync(cancel);
         await ForgetAsync([.. copies.Select(copy => copy.Id)], say, cancel);
 
         // By default restic leaves up to 5% of unused data, which could be the data of an erased user.

@@ -18,8 +18,8 @@ internal sealed class Fetching(Repository repository, Action<string> say)
     public async Task<string> RunAsync(string copy, string target, CancellationToken cancel)
     {
         var began = Stopwatch.GetTimestamp();
-        var isSparse = ResticWords.WritesSparse(await new Restic(repository).AskAsync(["version"], cancel).ConfigureAwait(false));
-        var size = (isSparse ? await NotedSizeAsync(copy, cancel).ConfigureAwait(false) : null) ?? await FullSizeAsync(copy, cancel).ConfigureAwait(false);
+        var isSparse = ResticWords.WritesSparse(await new Restic(repository).AskAsync(["version"], cancel));
+        var size = (isSparse ? await NotedSizeAsync(copy, cancel) : null) ?? await FullSizeAsync(copy, cancel);
         WholeFolder.Delete(target);
         Directory.CreateDirectory(target, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         var free = new DriveInfo(target).AvailableFreeSpace;
@@ -35,7 +35,7 @@ internal sealed class Fetching(Repository repository, Action<string> say)
             using var room = new RoomWatch(target, cancel);
             try
             {
-                await restic.RunAsync(["restore", copy, "--target", target, .. options], "/", _ => { }, room.Token).ConfigureAwait(false);
+                await restic.RunAsync(["restore", copy, "--target", target, .. options], "/", _ => { }, room.Token);
             }
             catch (OperationCanceledException) when (room.Refusal is not null)
             {
@@ -53,11 +53,11 @@ internal sealed class Fetching(Repository repository, Action<string> say)
 
     /// <summary>Returns the disk usage that was recorded when the backup was created.</summary>
     private async Task<long?> NotedSizeAsync(string copy, CancellationToken cancel) =>
-        SavedCopy.ReadAll(await new Restic(repository).AskAsync(["snapshots", "--json", "--no-lock", copy], cancel).ConfigureAwait(false)) is [{ Size: { } size }] ? size : null;
+        SavedCopy.ReadAll(await new Restic(repository).AskAsync(["snapshots", "--json", "--no-lock", copy], cancel)) is [{ Size: { } size }] ? size : null;
 
     private async Task<long> FullSizeAsync(string copy, CancellationToken cancel)
     {
-        var answer = await new Restic(repository).AskAsync(["stats", "--json", "--mode", "restore-size", copy], cancel).ConfigureAwait(false);
+        var answer = await new Restic(repository).AskAsync(["stats", "--json", "--mode", "restore-size", copy], cancel);
         using var stats = JsonDocument.Parse(answer);
         return (long)stats.RootElement.Number("total_size");
     }

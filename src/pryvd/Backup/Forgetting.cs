@@ -15,9 +15,9 @@ internal sealed class Forgetting(Repository repository, Action<string> say)
     public async Task<string> RunAsync(BackupOrder order, DateTimeOffset now, CancellationToken cancel)
     {
         var copies = new Copies(repository);
-        var all = (await copies.ListAsync(cancel).ConfigureAwait(false)).Where(copy => order.Tags.Contains(SavedCopy.TagOf(copy.Cluster))).ToList();
+        var all = (await copies.ListAsync(cancel)).Where(copy => order.Tags.Contains(SavedCopy.TagOf(copy.Cluster))).ToList();
         var own = all.Where(copy => copy.Subject == order.Subject).ToList();
-        await copies.DeleteAsync(own, say, cancel).ConfigureAwait(false);
+        await copies.DeleteAsync(own, say, cancel);
         var settings = new BackupSettings { To = "", Schedule = order.Schedule, ScheduledMs = 0, Keep = order.Keep, Rate = 0 };
         var left = all.Where(copy => order.Paths.Contains(copy.Subject)).ToList();
         var expiry = Retention.ExpiryTimes(settings, left, order.Subjects ?? BackupSubjects.Unknown, now);

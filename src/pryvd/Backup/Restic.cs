@@ -66,7 +66,7 @@ internal sealed class Restic(Repository repository)
         {
             try
             {
-                return await OnceAsync(arguments, folder, hear, cancel).ConfigureAwait(false);
+                return await OnceAsync(arguments, folder, hear, cancel);
             }
             catch (ResticException closed) when (closed.IsReadOnly && OnlyReads(arguments))
             {
@@ -81,8 +81,8 @@ internal sealed class Restic(Repository repository)
                 }
 
                 // The command has changed nothing yet. Unlock removes only the locks of dead processes.
-                await OnceAsync(["unlock"], "/", _ => { }, cancel).ConfigureAwait(false);
-                await Task.Delay(LockPause, cancel).ConfigureAwait(false);
+                await OnceAsync(["unlock"], "/", _ => { }, cancel);
+                await Task.Delay(LockPause, cancel);
             }
         }
     }
@@ -112,25 +112,25 @@ internal sealed class Restic(Repository repository)
         }));
         try
         {
-            await GiveAsync(process.StandardInput).ConfigureAwait(false);
+            await GiveAsync(process.StandardInput);
             var traffic = new ProcessTraffic(process.Id);
-            for (var ended = process.WaitForExitAsync(cancel); await Task.WhenAny(ended, Task.Delay(Pace, cancel)).ConfigureAwait(false) != ended && !cancel.IsCancellationRequested;)
+            for (var ended = process.WaitForExitAsync(cancel); await Task.WhenAny(ended, Task.Delay(Pace, cancel)) != ended && !cancel.IsCancellationRequested;)
             {
                 Look(process.Id);
                 if (traffic.Silence() > LongestSilence)
                 {
                     patience = LongestSilence;
-                    await over.CancelAsync().ConfigureAwait(false);
+                    await over.CancelAsync();
                 }
             }
 
-            await process.WaitForExitAsync(cancel).ConfigureAwait(false);
+            await process.WaitForExitAsync(cancel);
         }
         catch (OperationCanceledException)
         {
-            await EndAsync(process).ConfigureAwait(false);
+            await EndAsync(process);
             given.ThrowIfCancellationRequested();
-            await listening.ConfigureAwait(false);
+            await listening;
             if (isUnread)
             {
                 return errors.ToString();
@@ -144,7 +144,7 @@ internal sealed class Restic(Repository repository)
             throw new ResticException(ResticWords.Silent(errors.ToString(), repository.Place, patience));
         }
 
-        await listening.ConfigureAwait(false);
+        await listening;
         return process.ExitCode switch
         {
             // Restic ignores some failed deletions, and has exit code 3 for others.
@@ -168,7 +168,7 @@ internal sealed class Restic(Repository repository)
     public async Task<string> AskAsync(IReadOnlyList<string> arguments, CancellationToken cancel)
     {
         var answer = new StringBuilder();
-        await RunAsync(arguments, "/", line => answer.AppendLine(line), cancel).ConfigureAwait(false);
+        await RunAsync(arguments, "/", line => answer.AppendLine(line), cancel);
         return answer.ToString();
     }
 
@@ -209,7 +209,7 @@ internal sealed class Restic(Repository repository)
     {
         try
         {
-            await input.WriteAsync(Input).ConfigureAwait(false);
+            await input.WriteAsync(Input);
             input.Close();
         }
         catch (IOException)
@@ -220,7 +220,7 @@ internal sealed class Restic(Repository repository)
 
     private static async Task ReadAsync(StreamReader from, Action<string> take)
     {
-        while (await from.ReadLineAsync().ConfigureAwait(false) is { } line)
+        while (await from.ReadLineAsync() is { } line)
         {
             take(line);
         }
@@ -250,7 +250,7 @@ internal sealed class Restic(Repository repository)
                 process.Kill();
             }
 
-            await process.WaitForExitAsync(patience.Token).ConfigureAwait(false);
+            await process.WaitForExitAsync(patience.Token);
         }
         catch (OperationCanceledException)
         {

@@ -32,14 +32,14 @@ internal sealed class Saving(Repository repository, Action<string> say)
     {
         var host = SavedCopy.HostOf(order.Subject, repository.Environment[Repository.KeyVariable]);
         var tags = string.Join(',', order.Tags.Append(SavedCopy.SizeTagOf(order.Paths.Sum(path => WholeFolder.Size(Path.Combine(folder, path))))));
-        var (time, since) = (Restic.Time(Now()), await SinceAsync(before, cancel).ConfigureAwait(false));
-        if (await SaveAsync(host, since, isWhole: true).ConfigureAwait(false) is { Length: > 0 } unread)
+        var (time, since) = (Restic.Time(Now()), await SinceAsync(before, cancel));
+        if (await SaveAsync(host, since, isWhole: true) is { Length: > 0 } unread)
         {
             // An incomplete backup must never be mistaken for a good one or displace one. It is still stored, because it may be
             // all that a failing disk can provide.
-            var last = await ForgetBegunAsync(order, time).ConfigureAwait(false);
+            var last = await ForgetBegunAsync(order, time);
             say("some files cannot be read; backing up all other files");
-            var all = await SaveAsync(SavedCopy.Incomplete + host, since.Length == 0 && last is not null ? ["--parent", last.Id] : since, isWhole: false).ConfigureAwait(false);
+            var all = await SaveAsync(SavedCopy.Incomplete + host, since.Length == 0 && last is not null ? ["--parent", last.Id] : since, isWhole: false);
             throw new ResticException($"Some files could not be read. Backup {Result().Copy[..8]} has all others and is marked as incomplete: {ResticWords.Last(all.Length > 0 ? all : unread)}");
         }
 
@@ -66,11 +66,11 @@ internal sealed class Saving(Repository repository, Action<string> say)
     /// <returns>The newest complete backup of the same subject, or null.</returns>
     private async Task<SavedCopy?> ForgetBegunAsync(BackupOrder order, string time)
     {
-        var copies = (await new Copies(repository).ListAsync(CancellationToken.None).ConfigureAwait(false))
+        var copies = (await new Copies(repository).ListAsync(CancellationToken.None))
             .Where(copy => copy.Subject == order.Subject && order.Tags.Contains(SavedCopy.TagOf(copy.Cluster)) && !copy.IsIncomplete).ToLookup(copy => Restic.Time(copy.Time) == time);
         foreach (var begun in copies[true])
         {
-            await ForgetAsync(begun.Id, CancellationToken.None).ConfigureAwait(false);
+            await ForgetAsync(begun.Id, CancellationToken.None);
         }
 
         return copies[false].FirstOrDefault();
@@ -87,8 +87,8 @@ internal sealed class Saving(Repository repository, Action<string> say)
     /// Returns restic's options for the parent backup. If the parent has been deleted, all files are read again.
     /// </summary>
     private async Task<string[]> SinceAsync(string? before, CancellationToken cancel) => before is null ? []
-        : ResticWords.CanIgnoreChanges(await new Restic(repository).AskAsync(["version"], cancel).ConfigureAwait(false))
-            && (await new Copies(repository).ListAsync(cancel).ConfigureAwait(false)).Any(copy => copy.Id.StartsWith(before, StringComparison.Ordinal)) ? ["--parent", before, "--ignore-ctime"]
+        : ResticWords.CanIgnoreChanges(await new Restic(repository).AskAsync(["version"], cancel))
+            && (await new Copies(repository).ListAsync(cancel)).Any(copy => copy.Id.StartsWith(before, StringComparison.Ordinal)) ? ["--parent", before, "--ignore-ctime"]
         : ["--force"];
 
     private void Hear(string line)

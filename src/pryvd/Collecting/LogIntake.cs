@@ -30,8 +30,8 @@ internal sealed class LogIntake
         var sender = Require(caller);
 
         // The sender waits for these headers before it sends the first line.
-        await context.WriteResponseHeadersAsync([]).ConfigureAwait(false);
-        while (await batches.MoveNext(context.CancellationToken).ConfigureAwait(false))
+        await context.WriteResponseHeadersAsync([]);
+        while (await batches.MoveNext(context.CancellationToken))
         {
             try
             {
@@ -42,7 +42,7 @@ internal sealed class LogIntake
                 throw new RpcException(new Status(StatusCode.ResourceExhausted, $"Lines of {sender.Name} cannot be stored on {_host.Options.Name}: {refused.Message}"));
             }
 
-            await answers.WriteAsync(new LogBatchStored(), context.CancellationToken).ConfigureAwait(false);
+            await answers.WriteAsync(new LogBatchStored(), context.CancellationToken);
         }
     }
 
@@ -56,13 +56,13 @@ internal sealed class LogIntake
         var datacenter = Require(caller).Datacenter;
         var found = await Task.Run(
             () => new LogSearch(Store).Find(request, node => datacenter == _host.Options.Datacenter || state.Nodes.Find(node)?.Datacenter == datacenter, context.CancellationToken),
-            context.CancellationToken).ConfigureAwait(false);
+            context.CancellationToken);
         foreach (var lines in found.Lines.Chunk(LinesPerMessage))
         {
-            await answer.WriteAsync(new FoundLogs { Lines = { lines } }, context.CancellationToken).ConfigureAwait(false);
+            await answer.WriteAsync(new FoundLogs { Lines = { lines } }, context.CancellationToken);
         }
 
-        await answer.WriteAsync(new FoundLogs { IsCut = found.IsCut }, context.CancellationToken).ConfigureAwait(false);
+        await answer.WriteAsync(new FoundLogs { IsCut = found.IsCut }, context.CancellationToken);
     }
 
     /// <summary>Enforces that logs stay within their datacenter, regardless of the caller's view of the settings.</summary>

@@ -49,9 +49,9 @@ internal sealed class LogSender(NodeHost host, ClusterSession session, OwnLog ow
         try
         {
             using var call = session.Channels.Client(collector.Id.Value, collector.Address).CollectLogs(cancellationToken: cancel);
-            await call.ResponseHeadersAsync.WaitAsync(LogSending.Patience, cancel).ConfigureAwait(false);
+            await call.ResponseHeadersAsync.WaitAsync(LogSending.Patience, cancel);
             Say($"Logs of this node are collected on {collector.Name}");
-            await new LogSending(host, _backlogs, call).RunAsync(() => Choose()?.Id == collector.Id, cancel).ConfigureAwait(false);
+            await new LogSending(host, _backlogs, call).RunAsync(() => Choose()?.Id == collector.Id, cancel);
         }
         catch (Exception failure)
         {

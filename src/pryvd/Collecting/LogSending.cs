@@ -29,7 +29,7 @@ internal sealed class LogSending(NodeHost host, Backlogs backlogs, AsyncDuplexSt
             var sent = 0L;
             foreach (var backlog in backlogs.Find())
             {
-                sent += await SendNextAsync(backlog, cancel).ConfigureAwait(false);
+                sent += await SendNextAsync(backlog, cancel);
             }
 
             if (sent > 0)
@@ -39,10 +39,10 @@ internal sealed class LogSending(NodeHost host, Backlogs backlogs, AsyncDuplexSt
 
             // After a large round, start the next one as soon as the rate limit allows.
             var pause = TimeSpan.FromSeconds((double)sent / BytesPerSecond);
-            await Task.Delay(sent < Backlog.MostBytes / 2 ? Pace : pause, host.Clock, cancel).ConfigureAwait(false);
+            await Task.Delay(sent < Backlog.MostBytes / 2 ? Pace : pause, host.Clock, cancel);
         }
 
-        await call.RequestStream.CompleteAsync().ConfigureAwait(false);
+        await call.RequestStream.CompleteAsync();
     }
 
     /// <returns>The number of bytes sent.</returns>
@@ -61,8 +61,8 @@ internal sealed class LogSending(NodeHost host, Backlogs backlogs, AsyncDuplexSt
         }
 
         batch.Lines.AddRange(next.Lines);
-        await call.RequestStream.WriteAsync(batch, cancel).ConfigureAwait(false);
-        if (!await call.ResponseStream.MoveNext(cancel).WaitAsync(Patience, cancel).ConfigureAwait(false))
+        await call.RequestStream.WriteAsync(batch, cancel);
+        if (!await call.ResponseStream.MoveNext(cancel).WaitAsync(Patience, cancel))
         {
             throw new RpcException(new Status(StatusCode.Unavailable, "the collector closed the connection"));
         }

@@ -57,7 +57,7 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
         var since = new Dictionary<DevNode, long>();
         using var timer = new PeriodicTimer(Pause);
         using var ending = stop.Register(timer.Dispose);
-        while (await timer.WaitForNextTickAsync(CancellationToken.None).ConfigureAwait(false))
+        while (await timer.WaitForNextTickAsync(CancellationToken.None))
         {
             foreach (var node in Nodes.Where(node => node.HasExited))
             {
@@ -78,35 +78,35 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
     {
         foreach (var node in Nodes)
         {
-            await UntilAsync(node, _ => true, "does not answer", stop).ConfigureAwait(false);
+            await UntilAsync(node, _ => true, "does not answer", stop);
         }
 
         var first = Nodes[0];
-        if (await first.StatusAsync().ConfigureAwait(false) is { State: "new" })
+        if (await first.StatusAsync() is { State: "new" })
         {
             say($"{first.Name}: init");
-            var made = await first.Cluster.InitAsync(new InitRequest { ClusterName = "dev" }, cancellationToken: stop).ResponseAsync.ConfigureAwait(false);
+            var made = await first.Cluster.InitAsync(new InitRequest { ClusterName = "dev" }, cancellationToken: stop).ResponseAsync;
             say($"{first.Name}: the recovery key is in {made.RecoveryKeyFile}");
         }
 
         foreach (var node in Nodes.Skip(1))
         {
-            if (await node.StatusAsync().ConfigureAwait(false) is { State: "new" })
+            if (await node.StatusAsync() is { State: "new" })
             {
-                await JoinAsync(first, node, say, stop).ConfigureAwait(false);
+                await JoinAsync(first, node, say, stop);
             }
         }
 
         foreach (var node in Nodes)
         {
-            await UntilAsync(node, s => s.State == "running" && s.Quorum, "has no leader", stop).ConfigureAwait(false);
+            await UntilAsync(node, s => s.State == "running" && s.Quorum, "has no leader", stop);
         }
     }
 
     public async ValueTask DisposeAsync()
     {
-        await Task.WhenAll(Nodes.Select(n => n.StopAsync())).ConfigureAwait(false);
-        await Task.WhenAll(Nodes.Select(n => GuardEnding.RunAsync(n.DataDir))).ConfigureAwait(false);
+        await Task.WhenAll(Nodes.Select(n => n.StopAsync()));
+        await Task.WhenAll(Nodes.Select(n => GuardEnding.RunAsync(n.DataDir)));
         foreach (var node in Nodes)
         {
             node.Dispose();
@@ -115,10 +115,10 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
 
     private static async Task JoinAsync(DevNode first, DevNode node, Action<string> say, CancellationToken stop)
     {
-        await UntilAsync(first, s => s.Quorum, "has no leader", stop).ConfigureAwait(false);
-        var token = await first.Tokens.CreateTokenAsync(new CreateTokenRequest(), cancellationToken: stop).ResponseAsync.ConfigureAwait(false);
+        await UntilAsync(first, s => s.Quorum, "has no leader", stop);
+        var token = await first.Tokens.CreateTokenAsync(new CreateTokenRequest(), cancellationToken: stop).ResponseAsync;
         using var join = node.Cluster.Join(new JoinRequest { Peers = { first.Address }, Token = token.Token }, cancellationToken: stop);
-        await foreach (var progress in join.ResponseStream.ReadAllAsync(stop).ConfigureAwait(false))
+        await foreach (var progress in join.ResponseStream.ReadAllAsync(stop))
         {
             say($"{node.Name}: {progress.Message}");
         }
@@ -127,14 +127,14 @@ internal sealed class DevCluster(string folder, IReadOnlyList<DevNode> nodes) : 
     private static async Task UntilAsync(DevNode node, Func<StatusReply, bool> reached, string otherwise, CancellationToken stop)
     {
         var giveUp = Deadline.In(Patience);
-        while (await node.StatusAsync().ConfigureAwait(false) is not { } status || !reached(status))
+        while (await node.StatusAsync() is not { } status || !reached(status))
         {
             if (node.HasExited || giveUp.IsOver)
             {
                 throw new DevException($"{node.Name} {(node.HasExited ? "has exited" : otherwise)}. Its log, {node.LogFile}, ends with:\n{node.LastWords()}");
             }
 
-            await Task.Delay(Pause, stop).ConfigureAwait(false);
+            await Task.Delay(Pause, stop);
         }
     }
 }

@@ -46,7 +46,7 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
 
         foreach (var example in All.Where(e => e.Missing.Length == 0))
         {
-            say(await ApplyAsync(node, example, stop).ConfigureAwait(false));
+            say(await ApplyAsync(node, example, stop));
         }
     }
 
@@ -76,8 +76,8 @@ internal sealed class DevExamples(IReadOnlyList<DevExample> all)
         string[] apply = [.. DevNode.OwnProgram, "component", "apply", example.File, "--if-version", "0", "--yes", "--detach", "--socket", node.Socket];
         using var process = Process.Start(new ProcessStartInfo(apply[0], apply[1..]) { RedirectStandardOutput = true, RedirectStandardError = true })!;
         var output = process.StandardOutput.ReadToEndAsync(stop);
-        var error = await process.StandardError.ReadToEndAsync(stop).ConfigureAwait(false);
-        await Task.WhenAll(output, process.WaitForExitAsync(stop)).ConfigureAwait(false);
+        var error = await process.StandardError.ReadToEndAsync(stop);
+        await Task.WhenAll(output, process.WaitForExitAsync(stop));
         return process.ExitCode switch
         {
             0 => $"{example.Name} is applied",

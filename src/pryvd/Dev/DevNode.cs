@@ -107,7 +107,7 @@ internal sealed class DevNode : IDisposable
     {
         try
         {
-            return await Cluster.GetStatusAsync(new StatusRequest(), deadline: DateTime.UtcNow.AddSeconds(1)).ResponseAsync.ConfigureAwait(false);
+            return await Cluster.GetStatusAsync(new StatusRequest(), deadline: DateTime.UtcNow.AddSeconds(1)).ResponseAsync;
         }
         catch (Grpc.Core.RpcException)
         {
@@ -124,7 +124,7 @@ internal sealed class DevNode : IDisposable
         using var patience = new CancellationTokenSource(StopPatience);
         try
         {
-            await _process.WaitForExitAsync(patience.Token).ConfigureAwait(false);
+            await _process.WaitForExitAsync(patience.Token);
         }
         catch (OperationCanceledException)
         {
@@ -140,7 +140,7 @@ internal sealed class DevNode : IDisposable
         try
         {
             var request = new ListComponentsRequest { Mode = new ReadMode { Stale = true } };
-            var reply = await Components.ListComponentsAsync(request, deadline: DateTime.UtcNow.AddSeconds(1)).ResponseAsync.ConfigureAwait(false);
+            var reply = await Components.ListComponentsAsync(request, deadline: DateTime.UtcNow.AddSeconds(1)).ResponseAsync;
             return [.. reply.Components.SelectMany(c => c.Instances)];
         }
         catch (Grpc.Core.RpcException)

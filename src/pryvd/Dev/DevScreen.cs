@@ -15,8 +15,8 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
     {
         while (!stop.IsCancellationRequested)
         {
-            live.UpdateTarget(PageOf(await ReadAsync().ConfigureAwait(false), await InstancesAsync().ConfigureAwait(false)));
-            await PauseAsync(stop).ConfigureAwait(false);
+            live.UpdateTarget(PageOf(await ReadAsync(), await InstancesAsync()));
+            await PauseAsync(stop);
         }
     });
 
@@ -25,29 +25,29 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
         var last = "";
         while (!stop.IsCancellationRequested)
         {
-            var seen = await ReadAsync().ConfigureAwait(false);
+            var seen = await ReadAsync();
             var line = string.Join("  ", seen.Select(s => s.Status is { } status
                 ? $"{s.Node.Name}: {status.Role}, term {status.Term}, leader {(status.Leader.Length > 0 ? status.Leader : "none")}"
                 : $"{s.Node.Name}: down")
-                .Concat((await InstancesAsync().ConfigureAwait(false)).Select(i => $"{i.Id}: {i.State}{(i.Node.Length > 0 ? " on " + i.Node : "")}")));
+                .Concat((await InstancesAsync()).Select(i => $"{i.Id}: {i.State}{(i.Node.Length > 0 ? " on " + i.Node : "")}")));
             if (line != last)
             {
-                await output.WriteLineAsync(last = line).ConfigureAwait(false);
+                await output.WriteLineAsync(last = line);
             }
 
-            await PauseAsync(stop).ConfigureAwait(false);
+            await PauseAsync(stop);
         }
     }
 
     private async Task<(DevNode Node, StatusReply? Status)[]> ReadAsync() =>
-        await Task.WhenAll(cluster.Nodes.Select(async n => (n, await n.StatusAsync().ConfigureAwait(false)))).ConfigureAwait(false);
+        await Task.WhenAll(cluster.Nodes.Select(async n => (n, await n.StatusAsync())));
 
     /// <summary>Returns the instances from the first node that reports any.</summary>
     private async Task<IReadOnlyList<Instance>> InstancesAsync()
     {
         foreach (var node in cluster.Nodes)
         {
-            if (await node.InstancesAsync().ConfigureAwait(false) is { Count: > 0 } found)
+            if (await node.InstancesAsync() is { Count: > 0 } found)
             {
                 return found;
             }
@@ -89,7 +89,7 @@ internal sealed class DevScreen(DevCluster cluster, TextWriter output)
     {
         try
         {
-            await Task.Delay(Pace, stop).ConfigureAwait(false);
+            await Task.Delay(Pace, stop);
         }
         catch (OperationCanceledException)
         {

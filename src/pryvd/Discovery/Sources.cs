@@ -29,10 +29,10 @@ public sealed class Sources(RunCommand run) : IDisposable
         {
             return source.Kind switch
             {
-                SourceKind.File => await ReadFileAsync(source.Place[0], limit.Token).ConfigureAwait(false),
-                SourceKind.Http => await ReadHttpAsync(source.Place[0], limit.Token).ConfigureAwait(false),
-                SourceKind.Dns => await ReadDnsAsync(source, limit.Token).ConfigureAwait(false),
-                _ => await ReadCommandAsync(source.Place, cancel).ConfigureAwait(false),
+                SourceKind.File => await ReadFileAsync(source.Place[0], limit.Token),
+                SourceKind.Http => await ReadHttpAsync(source.Place[0], limit.Token),
+                SourceKind.Dns => await ReadDnsAsync(source, limit.Token),
+                _ => await ReadCommandAsync(source.Place, cancel),
             };
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
@@ -50,11 +50,11 @@ public sealed class Sources(RunCommand run) : IDisposable
         var reading = _files.GetOrAdd(path, static path => Task.Run(async () =>
         {
             await using var file = File.OpenRead(path);
-            return await ReadAsync(file, CancellationToken.None).ConfigureAwait(false);
+            return await ReadAsync(file, CancellationToken.None);
         }));
         try
         {
-            return await reading.WaitAsync(cancel).ConfigureAwait(false);
+            return await reading.WaitAsync(cancel);
         }
         finally
         {
@@ -67,19 +67,19 @@ public sealed class Sources(RunCommand run) : IDisposable
 
     private async Task<Listing> ReadHttpAsync(string address, CancellationToken cancel)
     {
-        using var answer = await _http.GetAsync(new Uri(address), HttpCompletionOption.ResponseHeadersRead, cancel).ConfigureAwait(false);
+        using var answer = await _http.GetAsync(new Uri(address), HttpCompletionOption.ResponseHeadersRead, cancel);
         if (!answer.IsSuccessStatusCode)
         {
             return Listing.Failed($"the server answered {(int)answer.StatusCode} {answer.ReasonPhrase}");
         }
 
-        await using var body = await answer.Content.ReadAsStreamAsync(cancel).ConfigureAwait(false);
-        return await ReadAsync(body, cancel).ConfigureAwait(false);
+        await using var body = await answer.Content.ReadAsStreamAsync(cancel);
+        return await ReadAsync(body, cancel);
     }
 
     private async Task<Listing> ReadCommandAsync(IReadOnlyList<string> command, CancellationToken cancel)
     {
-        var (output, problem) = await run(command, Patience, MachineList.MaxBytes + 1, cancel).ConfigureAwait(false);
+        var (output, problem) = await run(command, Patience, MachineList.MaxBytes + 1, cancel);
         return problem is null ? MachineList.Read(Encoding.UTF8.GetBytes(output)) : Listing.Failed($"{command[0]} {problem}");
     }
 
@@ -93,7 +93,7 @@ public sealed class Sources(RunCommand run) : IDisposable
 
         try
         {
-            var answer = await new LookupClient(OptionsFor(source.Server)).QueryAsync(source.Place[0], QueryType.SRV, cancellationToken: cancel).ConfigureAwait(false);
+            var answer = await new LookupClient(OptionsFor(source.Server)).QueryAsync(source.Place[0], QueryType.SRV, cancellationToken: cancel);
             return answer.HasError ? Listing.Failed($"the name server says: {answer.ErrorMessage}") : Read(answer);
         }
         catch (DnsResponseException)
@@ -128,7 +128,7 @@ public sealed class Sources(RunCommand run) : IDisposable
     private static async Task<Listing> ReadAsync(Stream stream, CancellationToken cancel)
     {
         var buffer = new byte[MachineList.MaxBytes + 1];
-        var length = await stream.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancel).ConfigureAwait(false);
+        var length = await stream.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancel);
         return MachineList.Read(buffer.AsSpan(0, length));
     }
 }

@@ -33,13 +33,13 @@ internal sealed class NameBook(NodeHost host) : IDisposable
 
         if (_page is not { } page || !page.IsGoodFor(session.Store.Read().State))
         {
-            await _turn.WaitAsync().ConfigureAwait(false);
+            await _turn.WaitAsync();
             try
             {
                 var view = session.Store.Read();
                 if (_page is not { } made || !made.IsGoodFor(view.State))
                 {
-                    _page = new Page(view.State, new NameTable(view.State, await AddressesAsync(view.State).ConfigureAwait(false), (component, key) => session.Store.Users.At(component, key)?.Instance), (uint)view.Position.Index.Value, Stopwatch.GetTimestamp());
+                    _page = new Page(view.State, new NameTable(view.State, await AddressesAsync(view.State), (component, key) => session.Store.Users.At(component, key)?.Instance), (uint)view.Position.Index.Value, Stopwatch.GetTimestamp());
                 }
 
                 page = _page;
@@ -58,7 +58,7 @@ internal sealed class NameBook(NodeHost host) : IDisposable
     private async Task<Dictionary<string, IPAddress[]>> AddressesAsync(ClusterState state)
     {
         var hosts = state.Nodes.Living.Select(node => node.Host).Distinct(StringComparer.Ordinal);
-        var found = await Task.WhenAll(hosts.Select(async name => (name, await AddressAsync(name).ConfigureAwait(false)))).ConfigureAwait(false);
+        var found = await Task.WhenAll(hosts.Select(async name => (name, await AddressAsync(name))));
         foreach (var (name, addresses) in found.Where(item => !IPAddress.TryParse(item.name, out _)))
         {
             _names[name] = (addresses, Stopwatch.GetTimestamp());
@@ -83,7 +83,7 @@ internal sealed class NameBook(NodeHost host) : IDisposable
 
         try
         {
-            return await Dns.GetHostAddressesAsync(name).WaitAsync(Patience).ConfigureAwait(false);
+            return await Dns.GetHostAddressesAsync(name).WaitAsync(Patience);
         }
         catch (Exception failure) when (failure is SocketException or TimeoutException)
         {

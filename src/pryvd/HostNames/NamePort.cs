@@ -55,8 +55,8 @@ internal sealed class NamePort : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(false);
+        await _stop.CancelAsync();
+        await _running;
         _datagrams.Dispose();
         _listener.Dispose();
     }
@@ -67,12 +67,12 @@ internal sealed class NamePort : IAsyncDisposable
         {
             try
             {
-                await work().ConfigureAwait(false);
+                await work();
             }
             catch (Exception failure) when (failure is SocketException or OperationCanceledException)
             {
                 // The error may be transient, such as too many open files, so retry.
-                await Task.WhenAny(Task.Delay(TimeSpan.FromMilliseconds(100), _stop.Token)).ConfigureAwait(false);
+                await Task.WhenAny(Task.Delay(TimeSpan.FromMilliseconds(100), _stop.Token));
             }
         }
     }
@@ -82,10 +82,10 @@ internal sealed class NamePort : IAsyncDisposable
         var buffer = new byte[LargestQuestion];
         while (true)
         {
-            var received = await _datagrams.ReceiveFromAsync(buffer, SocketFlags.None, new IPEndPoint(_datagrams.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any, 0), _stop.Token).ConfigureAwait(false);
+            var received = await _datagrams.ReceiveFromAsync(buffer, SocketFlags.None, new IPEndPoint(_datagrams.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any, 0), _stop.Token);
             if (DnsQuery.Parse(buffer.AsMemory(0, received.ReceivedBytes).ToArray()) is { } query)
             {
-                await _questions.WaitAsync(_stop.Token).ConfigureAwait(false);
+                await _questions.WaitAsync(_stop.Token);
                 _ = AnswerAsync(query, received.RemoteEndPoint);
             }
         }
@@ -95,8 +95,8 @@ internal sealed class NamePort : IAsyncDisposable
     {
         try
         {
-            var reply = await ReplyAsync(query).ConfigureAwait(false);
-            await _datagrams.SendToAsync(reply.Write(query, DnsReply.LimitOf(query)), asker).ConfigureAwait(false);
+            var reply = await ReplyAsync(query);
+            await _datagrams.SendToAsync(reply.Write(query, DnsReply.LimitOf(query)), asker);
         }
         catch (Exception failure) when (failure is SocketException or ObjectDisposedException)
         {
@@ -112,7 +112,7 @@ internal sealed class NamePort : IAsyncDisposable
     {
         try
         {
-            var page = await _book.ReadAsync().ConfigureAwait(false);
+            var page = await _book.ReadAsync();
             return Answering.Of(query, page?.Table, page?.Serial ?? 0);
         }
         catch (StoreException)
@@ -125,7 +125,7 @@ internal sealed class NamePort : IAsyncDisposable
     {
         while (true)
         {
-            _ = ServeAsync(await _listener.AcceptTcpClientAsync(_stop.Token).ConfigureAwait(false));
+            _ = ServeAsync(await _listener.AcceptTcpClientAsync(_stop.Token));
         }
     }
 
@@ -142,17 +142,17 @@ internal sealed class NamePort : IAsyncDisposable
             {
                 using var patience = CancellationTokenSource.CreateLinkedTokenSource(life.Token);
                 patience.CancelAfter(Idle);
-                await stream.ReadExactlyAsync(length, patience.Token).ConfigureAwait(false);
+                await stream.ReadExactlyAsync(length, patience.Token);
                 var message = new byte[BinaryPrimitives.ReadUInt16BigEndian(length)];
-                await stream.ReadExactlyAsync(message, patience.Token).ConfigureAwait(false);
+                await stream.ReadExactlyAsync(message, patience.Token);
                 if (DnsQuery.Parse(message) is not { } query)
                 {
                     return;
                 }
 
                 using var answering = place.Work();
-                var reply = (await ReplyAsync(query).ConfigureAwait(false)).Write(query, ushort.MaxValue);
-                await stream.WriteAsync(new byte[] { (byte)(reply.Length >> 8), (byte)reply.Length }.Concat(reply.ToArray()).ToArray(), patience.Token).ConfigureAwait(false);
+                var reply = (await ReplyAsync(query)).Write(query, ushort.MaxValue);
+                await stream.WriteAsync(new byte[] { (byte)(reply.Length >> 8), (byte)reply.Length }.Concat(reply.ToArray()).ToArray(), patience.Token);
             }
         }
         catch (Exception end) when (end is IOException or OperationCanceledException or EndOfStreamException)

@@ -37,10 +37,10 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
 
     private async Task<T> InTurnAsync<T>(Func<Task<T>> step, CancellationToken cancel)
     {
-        await _turn.WaitAsync(cancel).ConfigureAwait(false);
+        await _turn.WaitAsync(cancel);
         try
         {
-            return await step().ConfigureAwait(false);
+            return await step();
         }
         finally
         {
@@ -79,8 +79,8 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
         SealedWrites.Keep(host, command.Vars);
         var envelope = RequestIds.Envelope("", actor, "join");
         envelope.AdmitNode = command;
-        var reply = await LeaderCalls.ProposeAsync(session, envelope).ConfigureAwait(false);
-        await AddMemberAsync(session, reply.Node).ConfigureAwait(false);
+        var reply = await LeaderCalls.ProposeAsync(session, envelope);
+        await AddMemberAsync(session, reply.Node);
         host.Logger.LogInformation("Node {Node} was admitted as {Member}", reply.Node.Name, reply.Node.Member.Length > 0 ? $"member {reply.Node.Member}" : "an observer");
         return Answer(session, reply.Node);
     }
@@ -97,7 +97,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
 
         var diskMs = CommandVersions.Behind(session.Store.Read().State, CommandVersions.Fourth) is null ? request.DiskMs : 0;
         var isObserver = node.Member.IsNone && !request.Candidate;
-        var member = isObserver && diskMs == 0 ? "" : await AddBackAsync(session, node, request, isObserver ? "" : request.NewMember, diskMs, actor).ConfigureAwait(false);
+        var member = isObserver && diskMs == 0 ? "" : await AddBackAsync(session, node, request, isObserver ? "" : request.NewMember, diskMs, actor);
         var answer = new RejoinReply
         {
             ClusterId = session.Identity.Cluster.ClusterId,
@@ -124,7 +124,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
             Certificate = NodeFacts.CertificateOf(issued),
             SealingKey = request.SealingKey,
         };
-        await LeaderCalls.ProposeAsync(session, envelope).ConfigureAwait(false);
+        await LeaderCalls.ProposeAsync(session, envelope);
         return new RenewReply { Certificate = ByteString.CopyFrom(issued.Der) };
     }
 
@@ -157,8 +157,8 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
             throw Errors.Conflict($"Member {newMember} is already a voter; a node with a new log must use a new member id.");
         }
 
-        var reply = await LeaderCalls.ProposeAsync(session, envelope).ConfigureAwait(false);
-        await AddMemberAsync(session, reply.Node).ConfigureAwait(false);
+        var reply = await LeaderCalls.ProposeAsync(session, envelope);
+        await AddMemberAsync(session, reply.Node);
         return reply.Node.Member;
     }
 
@@ -191,7 +191,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
     {
         if (!MemberId.TryParse(node.Member, out var id))
         {
-            await RemoveFormerAsync(session, node.Id).ConfigureAwait(false);
+            await RemoveFormerAsync(session, node.Id);
             return;
         }
 
@@ -204,7 +204,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
         var member = new Member(id, node.Id, node.Address, MemberRole.Learner, wanted);
         try
         {
-            await members.ChangeAsync(session, () => Autopilot.Replace(session.Runner.Status.Configuration, member).Changes).ConfigureAwait(false);
+            await members.ChangeAsync(session, () => Autopilot.Replace(session.Runner.Status.Configuration, member).Changes);
         }
         catch (RpcException busy) when (busy.StatusCode == StatusCode.FailedPrecondition)
         {
@@ -218,7 +218,7 @@ internal sealed class Admissions(NodeHost host, Members members, CurrentOverseer
     {
         foreach (var former in session.Configuration.Members.Values.Where(m => m.Node == node))
         {
-            await members.RemoveAsync(session, former.Id).ConfigureAwait(false);
+            await members.RemoveAsync(session, former.Id);
         }
     }
 

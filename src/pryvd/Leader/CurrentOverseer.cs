@@ -38,8 +38,8 @@ internal sealed class CurrentOverseer(NodeHost host)
 
     public void Register(LeaderCalls leader)
     {
-        leader.Register<AgentReport>("/pryv.internal.v1.Peer/ReportAgent", async (report, actor, cancel) => await ReportAsync(report, actor, cancel).ConfigureAwait(false), isQuick: false);
-        leader.Register<ReadIndexRequest>(LeaderIndex.Method, async (_, _, _) => await ReadIndexAsync().ConfigureAwait(false), isQuick: true);
+        leader.Register<AgentReport>("/pryv.internal.v1.Peer/ReportAgent", async (report, actor, cancel) => await ReportAsync(report, actor, cancel), isQuick: false);
+        leader.Register<ReadIndexRequest>(LeaderIndex.Method, async (_, _, _) => await ReadIndexAsync(), isQuick: true);
     }
 
     public Task RunAsync(MemberSession session)
@@ -50,7 +50,7 @@ internal sealed class CurrentOverseer(NodeHost host)
     }
 
     /// <summary>Returns the index that an observer must have applied before it answers a linearizable read.</summary>
-    private async Task<ReadIndexReply> ReadIndexAsync() => await host.RequireSession().ReadIndexAsync().ConfigureAwait(false) is { } index
+    private async Task<ReadIndexReply> ReadIndexAsync() => await host.RequireSession().ReadIndexAsync() is { } index
         ? new ReadIndexReply { Index = index.Value }
         : throw new NotLeaderException();
 
@@ -63,14 +63,14 @@ internal sealed class CurrentOverseer(NodeHost host)
         if (!Speaks(session, report, actor))
         {
             // A new leader may first have to apply the entry in which its predecessor admitted the node.
-            _ = await session.ReadIndexAsync().WaitAsync(cancel).ConfigureAwait(false) ?? throw new NotLeaderException();
+            _ = await session.ReadIndexAsync().WaitAsync(cancel) ?? throw new NotLeaderException();
             if (!Speaks(session, report, actor))
             {
                 throw new RpcException(new Status(StatusCode.PermissionDenied, $"Node {actor.Node} reported for node {Clip.To(report.NodeId, Names.MaxName)}; a node may only report for itself."));
             }
         }
 
-        var reply = await (_runner ?? throw new NotLeaderException()).ReportAsync(report, cancel).ConfigureAwait(false);
+        var reply = await (_runner ?? throw new NotLeaderException()).ReportAsync(report, cancel);
         if (report.ClockMs > 0 && report.NodeId != session.NodeId)
         {
             session.Time.Heard(report.NodeId, report.ClockMs);

@@ -48,7 +48,7 @@ internal sealed class Discovering(MemberSession session, RunCommand run)
     {
         try
         {
-            await action().ConfigureAwait(false);
+            await action();
         }
         catch (NotLeaderException)
         {
@@ -62,7 +62,7 @@ internal sealed class Discovering(MemberSession session, RunCommand run)
 
     private async Task AskAsync(SourceSetting source)
     {
-        var listing = await _sources.AskAsync(source, CancellationToken.None).ConfigureAwait(false);
+        var listing = await _sources.AskAsync(source, CancellationToken.None);
         var state = session.Store.Read().State;
         if (state.Settings.Sources.All(now => now.Name != source.Name || now.Version != source.Version))
         {
@@ -74,13 +74,13 @@ internal sealed class Discovering(MemberSession session, RunCommand run)
         if (!found.SaysAs(known))
         {
             Say(known, found);
-            await ProposeAsync("discovery", envelope => envelope.RecordSource = Message(found)).ConfigureAwait(false);
+            await ProposeAsync("discovery", envelope => envelope.RecordSource = Message(found));
         }
 
         foreach (var (machine, rule) in Fitting(source, found))
         {
             var command = new CommissionNode { Name = machine.Name, Group = rule.Group, Tags = { rule.Tags.Items.ToDictionary() } };
-            await ProposeAsync($"a rule of source {source.Name}", envelope => envelope.CommissionNode = command).ConfigureAwait(false);
+            await ProposeAsync($"a rule of source {source.Name}", envelope => envelope.CommissionNode = command);
         }
     }
 

@@ -36,6 +36,6 @@ internal sealed class ForgettingUsers(MemberSession session)
 
         var envelope = RequestIds.Envelope("", new Actor(session.NodeName, -1, 0), "no backup is that old");
         envelope.RemoveUsers = new RemoveUsers { Former = { old }, FormerBeforeMs = before };
-        await LeaderCalls.ProposeAsync(session, envelope).ConfigureAwait(false);
+        await LeaderCalls.ProposeAsync(session, envelope);
     }
 }

@@ -40,7 +40,7 @@ internal sealed class InstanceRelieving(MemberSession session, Func<PlanInput?> 
         {
             var envelope = RequestIds.Envelope("", new Actor(session.NodeName, -1, 0), Pressure.Cause + due.Reason);
             envelope.PutJob = JobRecords.Of(new JobChange(MoveJob.Of(due.Instance, due.To!.Name), []));
-            await LeaderCalls.ProposeAsync(session, envelope).ConfigureAwait(false);
+            await LeaderCalls.ProposeAsync(session, envelope);
             session.Parts.Logger.LogInformation("{Instance} moves to {To}: {Reason}", due.Instance, due.To.Name, due.Reason);
         }
     }

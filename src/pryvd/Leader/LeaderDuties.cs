@@ -51,11 +51,11 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         while (!ended.IsCompleted)
         {
             var (moved, seen) = (session.LeaderMoved, session.Store.Applied);
-            var isCalm = await RoundAsync().ConfigureAwait(false);
-            await Task.WhenAny(ended, session.IsElected ? Task.Delay(Pace) : moved).ConfigureAwait(false);
+            var isCalm = await RoundAsync();
+            await Task.WhenAny(ended, session.IsElected ? Task.Delay(Pace) : moved);
             if (isCalm)
             {
-                await RestAsync(seen, moved, ended).ConfigureAwait(false);
+                await RestAsync(seen, moved, ended);
             }
         }
     }
@@ -65,8 +65,8 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
     {
         using var awake = new CancellationTokenSource();
         var applied = session.Store.WaitAppliedAsync(seen.Next(), awake.Token);
-        await Task.WhenAny(ended, moved, applied, Task.Delay(CalmPace - Pace, awake.Token)).ConfigureAwait(false);
-        await awake.CancelAsync().ConfigureAwait(false);
+        await Task.WhenAny(ended, moved, applied, Task.Delay(CalmPace - Pace, awake.Token));
+        await awake.CancelAsync();
     }
 
     /// <summary>
@@ -86,8 +86,8 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
             FollowClocks();
         }
 
-        await TryAsync("a disk that is full or slow", _makingWay.LookAsync).ConfigureAwait(false);
-        await TryAsync("the first command", ProposeBootstrapAsync).ConfigureAwait(false);
+        await TryAsync("a disk that is full or slow", _makingWay.LookAsync);
+        await TryAsync("the first command", ProposeBootstrapAsync);
         var state = session.Store.Read().State;
         if (state.Cluster is not { } cluster)
         {
@@ -96,20 +96,20 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
 
         _keys.Look(session.Term, session.Configuration);
         SetPolicy(state);
-        await TryAsync("a new epoch", () => BeginEpochAsync(state, cluster)).ConfigureAwait(false);
-        await TryAsync("keys for future voters", () => GiveCustodyAsync(state)).ConfigureAwait(false);
-        await TryAsync("nodes that are ready", () => ReadyNodesAsync(state)).ConfigureAwait(false);
-        await TryAsync("addresses and duties", () => FollowNodesAsync(state)).ConfigureAwait(false);
-        await TryAsync("members that left", RemoveLeftMembersAsync).ConfigureAwait(false);
-        await TryAsync("unfinished joins", () => ExpireJoinsAsync(state)).ConfigureAwait(false);
-        await TryAsync("the cluster's time", () => SetTimeBackAsync(state)).ConfigureAwait(false);
-        await TryAsync("promotion", () => _promotion.RunAsync(state)).ConfigureAwait(false);
-        await TryAsync("retiring dead nodes", () => _retiring.RunAsync(state)).ConfigureAwait(false);
-        await TryAsync("expired deleted components", () => PurgeAsync(state)).ConfigureAwait(false);
-        await TryAsync("backups that are due", () => _scheduling.RunAsync(state)).ConfigureAwait(false);
-        await TryAsync("users who left long ago", () => _forgetting.RunAsync(state)).ConfigureAwait(false);
-        await TryAsync("users on nodes that are short of resources", () => _userRelieving.RunAsync(state)).ConfigureAwait(false);
-        await TryAsync("instances on nodes that are short of resources", () => _instanceRelieving.RunAsync(session.Store.Read().State)).ConfigureAwait(false);
+        await TryAsync("a new epoch", () => BeginEpochAsync(state, cluster));
+        await TryAsync("keys for future voters", () => GiveCustodyAsync(state));
+        await TryAsync("nodes that are ready", () => ReadyNodesAsync(state));
+        await TryAsync("addresses and duties", () => FollowNodesAsync(state));
+        await TryAsync("members that left", RemoveLeftMembersAsync);
+        await TryAsync("unfinished joins", () => ExpireJoinsAsync(state));
+        await TryAsync("the cluster's time", () => SetTimeBackAsync(state));
+        await TryAsync("promotion", () => _promotion.RunAsync(state));
+        await TryAsync("retiring dead nodes", () => _retiring.RunAsync(state));
+        await TryAsync("expired deleted components", () => PurgeAsync(state));
+        await TryAsync("backups that are due", () => _scheduling.RunAsync(state));
+        await TryAsync("users who left long ago", () => _forgetting.RunAsync(state));
+        await TryAsync("users on nodes that are short of resources", () => _userRelieving.RunAsync(state));
+        await TryAsync("instances on nodes that are short of resources", () => _instanceRelieving.RunAsync(session.Store.Read().State));
         _discovering.Look(state);
         return state.Nodes.Living.All(node => node is { State: NodeState.Ready, Member.IsNone: false });
     }
@@ -134,7 +134,7 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         if (session.Time.BackToMs is { } right && CommandVersions.Behind(state, CommandVersions.Second) is null)
         {
             session.Time.Told(right);
-            await ProposeAsync("the nodes' clocks are behind the cluster's time", e => e.SetTimeBack = new SetTimeBack { TimeMs = right }).ConfigureAwait(false);
+            await ProposeAsync("the nodes' clocks are behind the cluster's time", e => e.SetTimeBack = new SetTimeBack { TimeMs = right });
         }
     }
 
@@ -143,7 +143,7 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
     {
         try
         {
-            await action().ConfigureAwait(false);
+            await action();
         }
         catch (Exception failure) when (failure is RpcException or NotLeaderException or IdentityException or Store.StoreException or TimeoutException)
         {
@@ -160,8 +160,8 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         var path = InitFlow.BootstrapPath(host.Folder);
         if (session.Store.Read().State.Cluster is null && File.Exists(path))
         {
-            var bootstrap = BootstrapCluster.Parser.ParseFrom(await File.ReadAllBytesAsync(path).ConfigureAwait(false));
-            await ProposeAsync("init", e => e.BootstrapCluster = bootstrap).ConfigureAwait(false);
+            var bootstrap = BootstrapCluster.Parser.ParseFrom(await File.ReadAllBytesAsync(path));
+            await ProposeAsync("init", e => e.BootstrapCluster = bootstrap);
         }
 
         if (session.Store.Read().State.Cluster is not null && File.Exists(path))
@@ -192,10 +192,10 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
                 OldMember = own.Member.ToString(),
                 NewMember = session.LogIdentity.Member.ToString(),
                 Address = host.Address,
-            }).ConfigureAwait(false);
+            });
         }
 
-        await ProposeAsync("recovery", e => e.BeginEpoch = begin).ConfigureAwait(false);
+        await ProposeAsync("recovery", e => e.BeginEpoch = begin);
     }
 
     /// <summary>
@@ -217,7 +217,7 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         var waiting = configuration.Members.Values
             .Where(m => (m.Votes || (isVoterWanted && m.Wanted != WantedRole.Observer)) && !_keys.Known.Contains(m.Id) && HeardOf(m.Id))
             .ToList();
-        var given = await Task.WhenAll(waiting.Select(m => GiveCustodyAsync(m, custody))).ConfigureAwait(false);
+        var given = await Task.WhenAll(waiting.Select(m => GiveCustodyAsync(m, custody)));
         _keys.Given(given.OfType<MemberId>());
     }
 
@@ -227,7 +227,7 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         {
             using var keys = custody.Load();
             await session.Channels.Client(member.Node, member.Address)
-                .TakeCustodyAsync(keys.ToMessage(), deadline: DateTime.UtcNow + TimeSpan.FromSeconds(3)).ResponseAsync.ConfigureAwait(false);
+                .TakeCustodyAsync(keys.ToMessage(), deadline: DateTime.UtcNow + TimeSpan.FromSeconds(3)).ResponseAsync;
             return member.Id;
         }
         catch (RpcException failure)
@@ -269,7 +269,7 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
                     Node = node.Id.Value,
                     From = node.State.Word(),
                     To = node.Returning.Word(),
-                }).ConfigureAwait(false);
+                });
             }
         }
     }
@@ -286,7 +286,7 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
             {
                 await members.ChangeAsync(session, () => session.Runner.Status.Configuration.Members.TryGetValue(member.Id, out var now)
                     ? [new MemberChange.Put(Following(node, now))]
-                    : []).ConfigureAwait(false);
+                    : []);
             }
         }
     }
@@ -318,14 +318,14 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
         var state = session.Store.Read().State;
         foreach (var node in state.Nodes.Living.Where(n => n.State == NodeState.Decommissioning && !members.IsLeaving(n.Id)).ToList())
         {
-            await members.FinishLeavingAsync(session, node, "decommissioned", "", new Model.Actor(session.NodeName, -1, 0)).ConfigureAwait(false);
+            await members.FinishLeavingAsync(session, node, "decommissioned", "", new Model.Actor(session.NodeName, -1, 0));
         }
 
         foreach (var member in configuration.Members.Values)
         {
             if (state.Nodes.Find(new NodeId(member.Node)) is null or { IsGone: true })
             {
-                await members.RemoveAsync(session, member.Id).ConfigureAwait(false);
+                await members.RemoveAsync(session, member.Id);
             }
         }
     }
@@ -339,7 +339,7 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
             _unheard[node.Id] = isHeard ? 0 : _unheard.GetValueOrDefault(node.Id) + (int)(Pace.TotalMilliseconds / 10);
             if (_unheard[node.Id] > JoinPatienceTicks)
             {
-                await ProposeAsync("the join was never completed", e => e.DismissNode = new DismissNode { Node = node.Id.Value, Why = "expired" }).ConfigureAwait(false);
+                await ProposeAsync("the join was never completed", e => e.DismissNode = new DismissNode { Node = node.Id.Value, Why = "expired" });
             }
         }
     }
@@ -352,13 +352,13 @@ internal sealed class LeaderDuties(NodeHost host, MemberSession session, Members
     {
         if (session.Time.NowMs - state.TimeMs >= Deletions.PaceMs && state.Running.Deleted.Values.Any(item => item.EndsMs > 0))
         {
-            await ProposeAsync("deleted components are waiting to expire", e => e.PassTime = new PassTime()).ConfigureAwait(false);
+            await ProposeAsync("deleted components are waiting to expire", e => e.PassTime = new PassTime());
             return;
         }
 
         foreach (var deleted in state.Running.Deleted.Values.Where(item => item.EndsMs > 0 && item.EndsMs <= session.Time.NowMs))
         {
-            await ProposeAsync("its retention period after the deletion has expired", e => e.DeleteComponent = new DeleteComponent { Name = deleted.Name, IfVersion = deleted.Version, Data = LeftData.Purged.Word() }).ConfigureAwait(false);
+            await ProposeAsync("its retention period after the deletion has expired", e => e.DeleteComponent = new DeleteComponent { Name = deleted.Name, IfVersion = deleted.Version, Data = LeftData.Purged.Word() });
         }
     }
 

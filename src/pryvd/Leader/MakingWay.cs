@@ -27,7 +27,7 @@ internal sealed class MakingWay(NodeHost host, MemberSession session)
 
         _triedAt = Stopwatch.GetTimestamp();
         host.Logger.LogWarning("{Heir} is asked to lead in place of this node: {Trouble}", heir.Name, trouble.Text);
-        await session.Runner.TransferAsync(heir.Member).ConfigureAwait(false);
+        await session.Runner.TransferAsync(heir.Member);
     }
 
     /// <summary>Returns the healthy voter with the most up-to-date log.</summary>

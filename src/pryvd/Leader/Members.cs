@@ -66,13 +66,13 @@ internal sealed class Members(NodeHost host)
         _leaving[node.Id] = true;
         try
         {
-            await BeginLeavingAsync(session, node, cause.Length > 0 ? cause : why, actor).ConfigureAwait(false);
+            await BeginLeavingAsync(session, node, cause.Length > 0 ? cause : why, actor);
             if (!node.IsSilent)
             {
-                await EndInstancesAsync(session, node.Id).ConfigureAwait(false);
+                await EndInstancesAsync(session, node.Id);
             }
 
-            return await FinishLeavingAsync(session, node, why, cause, actor, requestId).ConfigureAwait(false);
+            return await FinishLeavingAsync(session, node, why, cause, actor, requestId);
         }
         finally
         {
@@ -92,7 +92,7 @@ internal sealed class Members(NodeHost host)
         var giveUp = Deadline.In(EndPatience);
         while (!giveUp.IsOver && session.Store.Read().State.Running is var running && running.Assignments.On(node).Any(held => MayRun(held, running.StatusOf(held))))
         {
-            await Task.Delay(Pause).ConfigureAwait(false);
+            await Task.Delay(Pause);
         }
     }
 
@@ -109,7 +109,7 @@ internal sealed class Members(NodeHost host)
         {
             var mark = RequestIds.Envelope("", actor, cause);
             mark.ChangeNodeState = new ChangeNodeState { Node = node.Id.Value, From = node.State.Word(), To = NodeState.Decommissioning.Word() };
-            await LeaderCalls.ProposeAsync(session, mark).ConfigureAwait(false);
+            await LeaderCalls.ProposeAsync(session, mark);
         }
     }
 
@@ -118,14 +118,14 @@ internal sealed class Members(NodeHost host)
     {
         foreach (var member in session.Configuration.All.Where(m => m.Node == node.Id.Value).ToList())
         {
-            await RemoveAsync(session, member.Id).ConfigureAwait(false);
+            await RemoveAsync(session, member.Id);
         }
 
         var envelope = RequestIds.Envelope(requestId, actor, cause.Length > 0 ? cause : why);
         envelope.DismissNode = new DismissNode { Node = node.Id.Value, Why = why };
         try
         {
-            return new WriteReply { Index = (await LeaderCalls.ProposeAsync(session, envelope).ConfigureAwait(false)).Index };
+            return new WriteReply { Index = (await LeaderCalls.ProposeAsync(session, envelope)).Index };
         }
         catch (RpcException refusal) when (refusal.StatusCode == StatusCode.FailedPrecondition
             && session.Store.Read().State.Nodes.Find(node.Id) is { IsGone: true } gone)
@@ -142,11 +142,11 @@ internal sealed class Members(NodeHost host)
         if (session.Store.Read().State.Nodes.Find(new NodeId(member.Node)) is { IsGone: false } node && node.Member == member.Id)
         {
             // Decommission the node too. Otherwise it would stay ready without a member.
-            return await DismissAsync(node.Name, "decommissioned", "its member was removed", actor).ConfigureAwait(false);
+            return await DismissAsync(node.Name, "decommissioned", "its member was removed", actor);
         }
 
         RequireOtherVoter(session, member.Id);
-        await RemoveAsync(session, member.Id).ConfigureAwait(false);
+        await RemoveAsync(session, member.Id);
         return new WriteReply { Index = session.Runner.Status.ConfigurationIndex.Value };
     }
 
@@ -175,13 +175,13 @@ internal sealed class Members(NodeHost host)
         var giveUp = Deadline.In(Patience);
         while (true)
         {
-            var result = await ask().ConfigureAwait(false);
+            var result = await ask();
             switch (result.Status)
             {
                 case ProposalStatus.Applied:
                     return;
                 case ProposalStatus.Invalid or ProposalStatus.Busy when !giveUp.IsOver:
-                    await Task.Delay(Pause).ConfigureAwait(false);
+                    await Task.Delay(Pause);
                     break;
                 case ProposalStatus.Invalid:
                     throw new RpcException(new Status(StatusCode.FailedPrecondition, $"The members cannot be changed: {result.Reason}"));

@@ -48,11 +48,11 @@ internal sealed class OverseerRunner(MemberSession session, ILogger logger)
     {
         var ended = session.Ended;
         var ticking = TickAsync(ended);
-        while (await _inbox.Reader.WaitToReadAsync().ConfigureAwait(false))
+        while (await _inbox.Reader.WaitToReadAsync())
         {
             while (_inbox.Reader.TryRead(out var happened))
             {
-                await FollowLeadershipAsync().ConfigureAwait(false);
+                await FollowLeadershipAsync();
                 if (_led.Leads || happened is OverseerEvent.Reported)
                 {
                     Step(new OverseerEvent.Changed(session.Store.Read().State, session.Store.Applied));
@@ -61,7 +61,7 @@ internal sealed class OverseerRunner(MemberSession session, ILogger logger)
             }
         }
 
-        await ticking.ConfigureAwait(false);
+        await ticking;
         Step(new OverseerEvent.Lost());
     }
 
@@ -87,7 +87,7 @@ internal sealed class OverseerRunner(MemberSession session, ILogger logger)
             throw new RpcException(new Status(StatusCode.ResourceExhausted, $"The leader's queue is full ({MostInbox} reports and replies). The node will retry."));
         }
 
-        return await answer.Task.WaitAsync(cancel).ConfigureAwait(false);
+        return await answer.Task.WaitAsync(cancel);
     }
 
     private async Task TickAsync(Task ended)
@@ -96,15 +96,15 @@ internal sealed class OverseerRunner(MemberSession session, ILogger logger)
         {
             var clock = Stopwatch.GetTimestamp();
             var moved = session.LeaderMoved;
-            await _inbox.Writer.WriteAsync(new OverseerEvent.Tick()).ConfigureAwait(false);
-            await Task.WhenAny(ended, session.IsElected ? Task.Delay(Pace) : moved).ConfigureAwait(false);
+            await _inbox.Writer.WriteAsync(new OverseerEvent.Tick());
+            await Task.WhenAny(ended, session.IsElected ? Task.Delay(Pace) : moved);
 
             // Uses the duration of the last completed tick: a leader that takes long to plan ticks less often.
             var took = Volatile.Read(ref _lastStepTicks) * 1.0 / Stopwatch.Frequency;
             var rest = TimeSpan.FromSeconds(took * Rest) - Stopwatch.GetElapsedTime(clock);
             if (rest > TimeSpan.Zero)
             {
-                await Task.WhenAny(ended, Task.Delay(rest)).ConfigureAwait(false);
+                await Task.WhenAny(ended, Task.Delay(rest));
             }
         }
 
@@ -131,7 +131,7 @@ internal sealed class OverseerRunner(MemberSession session, ILogger logger)
             Step(new OverseerEvent.Lost());
         }
 
-        if (now.Leads && await session.ReadIndexAsync().ConfigureAwait(false) is not null && session.Leads && session.Term == now.Term)
+        if (now.Leads && await session.ReadIndexAsync() is not null && session.Leads && session.Term == now.Term)
         {
             _led = now;
             Step(new OverseerEvent.Led(session.Store.Read().State, session.Store.Applied, session.Epoch) { TimeMs = session.Time.NowMs });
@@ -175,14 +175,14 @@ internal sealed class OverseerRunner(MemberSession session, ILogger logger)
 
     private async Task HandOverAsync()
     {
-        var isDone = await LeaveFlow.HandOverAsync(session, CancellationToken.None).ConfigureAwait(false);
+        var isDone = await LeaveFlow.HandOverAsync(session, CancellationToken.None);
         logger.LogInformation("A job needs this node: leadership {Outcome}", isDone ? "was handed over" : "could not be handed over, because no other voter took over in time");
     }
 
     private async Task ConfirmAsync(long round)
     {
-        var index = await session.ReadIndexAsync().ConfigureAwait(false);
-        await GiveAsync(new OverseerEvent.Confirmed(round, index is not null, session.Store.Read().State, session.Store.Applied)).ConfigureAwait(false);
+        var index = await session.ReadIndexAsync();
+        await GiveAsync(new OverseerEvent.Confirmed(round, index is not null, session.Store.Read().State, session.Store.Applied));
     }
 
     private async Task ProposeAsync(OverseerEffect.Propose propose)
@@ -196,7 +196,7 @@ internal sealed class OverseerRunner(MemberSession session, ILogger logger)
             ProposalStatus.Unknown => ProposalFate.Unknown,
             _ => ProposalFate.NotTaken,
         };
-        await GiveAsync(new OverseerEvent.Answered(propose.Proposal, fate, result.Index, Refused(result.Result as CommandReply) ?? result.Reason ?? "")).ConfigureAwait(false);
+        await GiveAsync(new OverseerEvent.Answered(propose.Proposal, fate, result.Index, Refused(result.Result as CommandReply) ?? result.Reason ?? ""));
     }
 
     private static string? Refused(CommandReply? reply) => reply switch
@@ -213,7 +213,7 @@ internal sealed class OverseerRunner(MemberSession session, ILogger logger)
     /// </summary>
     private async Task GiveAsync(OverseerEvent happened)
     {
-        while (await _inbox.Writer.WaitToWriteAsync().ConfigureAwait(false))
+        while (await _inbox.Writer.WaitToWriteAsync())
         {
             if (_inbox.Writer.TryWrite(happened))
             {

@@ -32,7 +32,7 @@ internal sealed class Promotion(MemberSession session, CurrentOverseer overseein
         if (Choose(state) is { } node)
         {
             _askedAt = clock.GetTimestamp();
-            await AskAsync(node).ConfigureAwait(false);
+            await AskAsync(node);
         }
     }
 
@@ -69,7 +69,7 @@ internal sealed class Promotion(MemberSession session, CurrentOverseer overseein
         try
         {
             await session.Channels.Client(node.Id.Value, node.Address)
-                .BecomeCandidateAsync(new BecomeCandidateRequest(), deadline: DateTime.UtcNow + Patience).ResponseAsync.ConfigureAwait(false);
+                .BecomeCandidateAsync(new BecomeCandidateRequest(), deadline: DateTime.UtcNow + Patience).ResponseAsync;
             session.Parts.Logger.LogInformation("Observer {Node} was asked to become a candidate", node.Name);
         }
         catch (RpcException failure)

@@ -36,13 +36,13 @@ internal sealed class Retiring(MemberSession session, Members members, Func<Node
             var votes = session.Configuration.Voters.Any(member => member.Node == node.Id.Value);
             if (Retirement.Obstacle(state, node, votes) is not { } obstacle)
             {
-                await RetireAsync(state, node).ConfigureAwait(false);
+                await RetireAsync(state, node);
                 return;
             }
 
             if (_kept.GetValueOrDefault(node.Id) != obstacle)
             {
-                await KeepAsync(node, obstacle).ConfigureAwait(false);
+                await KeepAsync(node, obstacle);
             }
         }
     }
@@ -64,7 +64,7 @@ internal sealed class Retiring(MemberSession session, Members members, Func<Node
     private async Task RetireAsync(ClusterState state, Node node)
     {
         var cause = string.Create(CultureInfo.InvariantCulture, $"dead for longer than {SettingRule.RetireAfterMinutes.Key} ({state.Settings.RetireAfterMinutes}) allows");
-        await members.DismissAsync(node.Id.Value, "decommissioned", cause, Self).ConfigureAwait(false);
+        await members.DismissAsync(node.Id.Value, "decommissioned", cause, Self);
         session.Parts.Logger.LogWarning("Node {Node} was retired: {Reason}. It can join again with a new token", node.Name, cause);
     }
 
@@ -72,7 +72,7 @@ internal sealed class Retiring(MemberSession session, Members members, Func<Node
     {
         var envelope = RequestIds.Envelope("", Self, obstacle);
         envelope.KeepNode = new KeepNode { NodeId = node.Id.Value };
-        await LeaderCalls.ProposeAsync(session, envelope).ConfigureAwait(false);
+        await LeaderCalls.ProposeAsync(session, envelope);
         session.Parts.Logger.LogWarning("Node {Node} has been dead for longer than {Setting} allows, but is not retired: {Reason}", node.Name, SettingRule.RetireAfterMinutes.Key, obstacle);
         _kept[node.Id] = obstacle;
     }

@@ -22,7 +22,7 @@ internal sealed class Scheduling(MemberSession session)
 
         var envelope = RequestIds.Envelope("", new Actor(session.NodeName, -1, 0), $"the schedule in {BackupSettings.ScheduleKey}");
         envelope.PutJob = JobRecords.Of(new JobChange(BackupJob.Of(state, subjects), []) { Saved = [BackupSettings.Scheduled] });
-        var reply = await LeaderCalls.ProposeAsync(session, envelope).ConfigureAwait(false);
+        var reply = await LeaderCalls.ProposeAsync(session, envelope);
         session.Parts.Logger.LogInformation("Started job {Job} for the scheduled backups", reply.Versions.FirstOrDefault());
     }
 }

@@ -40,7 +40,7 @@ internal sealed class UserRelieving(MemberSession session, Func<Func<NodeId, int
         {
             var envelope = RequestIds.Envelope("", new Actor(session.NodeName, -1, 0), Pressure.Cause + due.Reason);
             envelope.PutJob = JobRecords.Of(new JobChange(UserMoveJob.Of(user, due.To!.Value, Keep, Frozen), []));
-            await LeaderCalls.ProposeAsync(session, envelope).ConfigureAwait(false);
+            await LeaderCalls.ProposeAsync(session, envelope);
             session.Parts.Logger.LogInformation("User {User} moves from {From} to {To}: {Reason}", user.Name, due.From, due.To, due.Reason);
         }
     }

@@ -28,14 +28,14 @@ internal static class AutoJoin
         {
             try
             {
-                await host.ChangeAsync(() => JoinAsync(host, file, stop)).ConfigureAwait(false);
+                await host.ChangeAsync(() => JoinAsync(host, file, stop));
             }
             catch (Exception failure) when (failure is RpcException or IdentityException)
             {
                 var reason = failure is RpcException rpc ? LostCall.Reason(rpc) : failure.Message;
                 host.Explain($"Automatic join has not succeeded yet: {reason}");
                 host.Logger.LogWarning("Automatic join has not succeeded yet: {Reason} Retrying in {Seconds} s", reason, pause.TotalSeconds);
-                await Task.Delay(pause, host.Clock, stop).ConfigureAwait(false);
+                await Task.Delay(pause, host.Clock, stop);
             }
         }
     }
@@ -50,7 +50,7 @@ internal static class AutoJoin
         var (text, problem) = FileText.Of(KeyFile.Read(file));
         var token = text?.Trim() ?? throw new IdentityException($"{file} {problem}");
         host.Logger.LogInformation("Joining {Peers} automatically", string.Join(", ", host.Options.Peers));
-        await JoinFlow.RunAsync(host, host.Options.Peers, token, "", [], until: null, stop).ConfigureAwait(false);
+        await JoinFlow.RunAsync(host, host.Options.Peers, token, "", [], until: null, stop);
         return true;
     }
 }

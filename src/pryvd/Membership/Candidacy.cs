@@ -27,13 +27,13 @@ internal static class Candidacy
         {
             await host.ChangeAsync(async () =>
             {
-                if (host.Session == session && CanBeDurable(host, session.Store) && await AskAsync(host, session).ConfigureAwait(false) is { } admitted)
+                if (host.Session == session && CanBeDurable(host, session.Store) && await AskAsync(host, session) is { } admitted)
                 {
-                    await BeginAsync(host, admitted).ConfigureAwait(false);
+                    await BeginAsync(host, admitted);
                 }
 
                 return true;
-            }).ConfigureAwait(false);
+            });
         }
         catch (Exception failure) when (failure is StoreException or DiskException or IOException)
         {
@@ -70,7 +70,7 @@ internal static class Candidacy
             var leader = session.Leader ?? throw new RpcException(new Status(StatusCode.Unavailable, "no leader is known"));
             var request = new RejoinRequest { NodeId = session.NodeId, NewMember = MemberIds.New().ToString(), Address = host.Address, Candidate = true };
             var reply = await session.Channels.Client(leader.Node, leader.Address)
-                .RejoinAsync(request, deadline: DateTime.UtcNow + Patience).ResponseAsync.ConfigureAwait(false);
+                .RejoinAsync(request, deadline: DateTime.UtcNow + Patience).ResponseAsync;
             return reply.Member.Length > 0 && reply.Epoch == session.Epoch.Value ? reply : null;
         }
         catch (RpcException refusal)
@@ -82,7 +82,7 @@ internal static class Candidacy
 
     private static async Task BeginAsync(NodeHost host, RejoinReply admitted)
     {
-        await host.StopSessionAsync().ConfigureAwait(false);
+        await host.StopSessionAsync();
         if (TryMakeLog(host.Folder, admitted))
         {
             DurableFile.Delete(host.Folder.ObserverPath);
@@ -93,7 +93,7 @@ internal static class Candidacy
             host.Logger.LogInformation(HeldUp);
         }
 
-        await host.StartSessionAsync().ConfigureAwait(false);
+        await host.StartSessionAsync();
     }
 
     /// <summary>

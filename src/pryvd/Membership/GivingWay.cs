@@ -31,7 +31,7 @@ internal sealed class GivingWay(NodeHost host, ClusterSession session)
         {
             var known = self is null ? session.Configuration.All : session.Configuration.All.Where(member => member.Node != session.NodeId).Append(new Member(MemberId.None, session.NodeId, self.Address, MemberRole.Learner));
             var own = (session as MemberSession)?.LogIdentity ?? NewData.IdentityOf(session.ClusterId, MemberId.None, session.Epoch);
-            await StartCheck.RunAsync(own, known, session.Parts, CancellationToken.None).ConfigureAwait(false);
+            await StartCheck.RunAsync(own, known, session.Parts, CancellationToken.None);
             return true;
         }
         catch (SessionException problem)
@@ -39,9 +39,9 @@ internal sealed class GivingWay(NodeHost host, ClusterSession session)
             if (problem.RunsAt is not null)
             {
                 // Stop the local instances, because they also run on the other machine.
-                await host.RetireAsync(session, problem.Message).ConfigureAwait(false);
+                await host.RetireAsync(session, problem.Message);
                 After(problem, host, session.Parts);
-                await host.Workloads.EndRunsAsync().ConfigureAwait(false);
+                await host.Workloads.EndRunsAsync();
             }
 
             return false;
@@ -70,7 +70,7 @@ internal sealed class GivingWay(NodeHost host, ClusterSession session)
 
     private static async Task TryAgainAsync(NodeHost host, CancellationToken ending)
     {
-        await Task.WhenAny(Task.Delay(StartCheck.Pace, ending)).ConfigureAwait(false);
+        await Task.WhenAny(Task.Delay(StartCheck.Pace, ending));
         if (host.Standing != NodeStanding.Stopped || ending.IsCancellationRequested)
         {
             return;
@@ -78,7 +78,7 @@ internal sealed class GivingWay(NodeHost host, ClusterSession session)
 
         try
         {
-            await host.StartAsync().ConfigureAwait(false);
+            await host.StartAsync();
         }
         catch (Exception failure)
         {

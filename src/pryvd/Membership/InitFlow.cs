@@ -56,7 +56,7 @@ internal static class InitFlow
         CreateLog(host, new LogIdentity(cluster, member, Epoch.First), new Member(member, name.NodeId, host.Address, MemberRole.Voter));
         host.IdentityFolder.Install(
             new ClusterFile(clusterId, clusterName, name.NodeId, host.Options.Name), issued.Der, authority.Certificate.RawData);
-        await host.StartSessionAsync().ConfigureAwait(false);
+        await host.StartSessionAsync();
         return recoveryPath;
     }
 

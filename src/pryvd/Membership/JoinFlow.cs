@@ -28,11 +28,11 @@ internal static class JoinFlow
     {
         var token = JoinToken.Parse(tokenText);
         var request = MakeRequest(host, tokenText, group, vars);
-        var reply = await AskAsync(host, peers, token, request, until, cancel).ConfigureAwait(false);
+        var reply = await AskAsync(host, peers, token, request, until, cancel);
         if (AuthorityFingerprint.OfEncoded(reply.AuthorityCertificate.Span).Equals(token.Authority))
         {
             Install(host, reply);
-            await host.StartSessionAsync().ConfigureAwait(false);
+            await host.StartSessionAsync();
             return;
         }
 
@@ -60,12 +60,12 @@ internal static class JoinFlow
         {
             try
             {
-                return await AskOnceAsync(host, peers, token, request, cancel).ConfigureAwait(false);
+                return await AskOnceAsync(host, peers, token, request, cancel);
             }
             catch (RpcException failure) when (failure.StatusCode == StatusCode.Unavailable && DateTime.UtcNow + Pause < until)
             {
                 host.Logger.LogInformation("{Reason} Retrying", failure.Status.Detail);
-                await Task.Delay(Pause, cancel).ConfigureAwait(false);
+                await Task.Delay(Pause, cancel);
             }
         }
     }
@@ -79,9 +79,9 @@ internal static class JoinFlow
             try
             {
                 // On a machine with several networks, advertise the address that this peer sees.
-                await host.Own.LookAsync([$"{peer}"]).ConfigureAwait(false);
+                await host.Own.LookAsync([$"{peer}"]);
                 request.Node.Address = host.Address;
-                return await AskAsync(host, peer, token, request, cancel).ConfigureAwait(false);
+                return await AskAsync(host, peer, token, request, cancel);
             }
             catch (RpcException failure) when (failure.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Internal)
             {
@@ -104,7 +104,7 @@ internal static class JoinFlow
         try
         {
             return await new Admission.AdmissionClient(channel)
-                .AdmitAsync(request, deadline: DateTime.UtcNow + Patience, cancellationToken: cancel).ResponseAsync.ConfigureAwait(false);
+                .AdmitAsync(request, deadline: DateTime.UtcNow + Patience, cancellationToken: cancel).ResponseAsync;
         }
         catch (RpcException) when (refusal is not null)
         {

@@ -38,9 +38,9 @@ public sealed class LeaderCalls(NodeHost host)
         where TReply : IMessage<TReply> =>
         Register<TRequest>(
             method,
-            async (request, actor, cancel) => await host.RequireSession().ReadIndexAsync().WaitAsync(cancel).ConfigureAwait(false) is null
+            async (request, actor, cancel) => await host.RequireSession().ReadIndexAsync().WaitAsync(cancel) is null
                 ? throw new NotLeaderException()
-                : await handle(request, actor, cancel).ConfigureAwait(false),
+                : await handle(request, actor, cancel),
             isQuick: false);
 
     /// <summary>
@@ -73,12 +73,12 @@ public sealed class LeaderCalls(NodeHost host)
             try
             {
                 return session.Leads
-                    ? (TReply)await HandleAsync(method, request, actor, cancel).ConfigureAwait(false)
-                    : await ForwardAsync<TReply>(session, method, request, actor, giveUp, cancel).ConfigureAwait(false);
+                    ? (TReply)await HandleAsync(method, request, actor, cancel)
+                    : await ForwardAsync<TReply>(session, method, request, actor, giveUp, cancel);
             }
             catch (NotLeaderException) when (pause < giveUp.Left)
             {
-                await Task.Delay(pause, cancel).ConfigureAwait(false);
+                await Task.Delay(pause, cancel);
                 pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
             }
             catch (NotLeaderException)
@@ -97,7 +97,7 @@ public sealed class LeaderCalls(NodeHost host)
             await Task.Yield();
         }
 
-        var reply = await HandleAsync(method, handler.Parser.ParseFrom(request.Span), actor, cancel).ConfigureAwait(false);
+        var reply = await HandleAsync(method, handler.Parser.ParseFrom(request.Span), actor, cancel);
         return reply.ToByteString();
     }
 
@@ -150,7 +150,7 @@ public sealed class LeaderCalls(NodeHost host)
         try
         {
             var forward = new ForwardRequest { Method = method, Request = request.ToByteString(), Actor = ActorMessage.Of(actor), Remote = actor.Remote };
-            var reply = await session.Forwarding.CallAsync(leader, forward, CallPatience.For(deadline.Left, moved, cancel)).ConfigureAwait(false);
+            var reply = await session.Forwarding.CallAsync(leader, forward, CallPatience.For(deadline.Left, moved, cancel));
             return (StatusCode)reply.Status switch
             {
                 StatusCode.OK => Replies<TReply>.Parser.ParseFrom(reply.Reply.Span),

@@ -18,10 +18,10 @@ internal static class LeaveFlow
     public static async Task<bool> HandOverAsync(MemberSession session, CancellationToken cancel)
     {
         var giveUp = Deadline.In(Patience);
-        await session.Runner.TransferAsync(MemberId.None).ConfigureAwait(false);
+        await session.Runner.TransferAsync(MemberId.None);
         while (session.Runner.Status is { Role: RaftRole.Leader, IsTransferring: true } && !giveUp.IsOver)
         {
-            await Task.Delay(Pause, cancel).ConfigureAwait(false);
+            await Task.Delay(Pause, cancel);
         }
 
         return session.Runner.Status.Role != RaftRole.Leader;
@@ -32,8 +32,8 @@ internal static class LeaveFlow
     /// </summary>
     public static async Task<string?> WipeAsync(NodeHost host, bool purge)
     {
-        await host.StopSessionAsync().ConfigureAwait(false);
-        await host.Workloads.EndRunsAsync().ConfigureAwait(false);
+        await host.StopSessionAsync();
+        await host.Workloads.EndRunsAsync();
         host.IdentityFolder.Custody.Drop();
         var kept = Leftovers.MoveAside(host.Folder, "left", host.Clock.GetUtcNow());
         var keptIdentity = kept is null || purge ? null : Path.Combine(kept, "identity");

@@ -122,7 +122,7 @@ public sealed class NodeHost : IAsyncDisposable
     /// <summary>Resumes from the data folder, which holds no membership, a complete one, or one that has lost its log.</summary>
     public async Task StartAsync()
     {
-        using var turn = await _turns.TakeAsync().ConfigureAwait(false);
+        using var turn = await _turns.TakeAsync();
         if (_session is not null)
         {
             // An init or join over the socket has already started a session.
@@ -135,7 +135,7 @@ public sealed class NodeHost : IAsyncDisposable
             return;
         }
 
-        await TakeUpAsync(_loading is null ? IdentityFolder.Load() : await _loading.ConfigureAwait(false)).ConfigureAwait(false);
+        await TakeUpAsync(_loading is null ? IdentityFolder.Load() : await _loading);
     }
 
     /// <summary>
@@ -144,16 +144,16 @@ public sealed class NodeHost : IAsyncDisposable
     /// </summary>
     public async Task<T> ChangeAsync<T>(Func<Task<T>> step)
     {
-        using var turn = await _turns.TakeAsync().ConfigureAwait(false);
-        await DropAheadAsync().ConfigureAwait(false);
+        using var turn = await _turns.TakeAsync();
+        await DropAheadAsync();
         var (ran, belonged) = (_session is not null, IdentityFolder.Exists);
         try
         {
-            return await step().ConfigureAwait(false);
+            return await step();
         }
         catch (Exception failure) when (IsHalfWay(ran, belonged))
         {
-            await TakeUpAgainAsync(failure).ConfigureAwait(false);
+            await TakeUpAgainAsync(failure);
             throw;
         }
     }
@@ -169,7 +169,7 @@ public sealed class NodeHost : IAsyncDisposable
             Folder, identity, new PeerBook(Folder.PeersPath, identity.Cluster.NodeId), Own, Options.Datacenter, Clock, Logger) { Ahead = _ahead, Run = Copy.OwnRun };
         try
         {
-            _session = await SessionOpening.OpenAsync(this, parts, _stop.Token).ConfigureAwait(false);
+            _session = await SessionOpening.OpenAsync(this, parts, _stop.Token);
         }
         catch (SessionException problem)
         {
@@ -180,11 +180,11 @@ public sealed class NodeHost : IAsyncDisposable
         }
         finally
         {
-            await DropAheadAsync().ConfigureAwait(false);
+            await DropAheadAsync();
         }
 
         var session = _session;
-        await session.RecallAddressAsync().ConfigureAwait(false);
+        await session.RecallAddressAsync();
         (_identity, Standing, Problem) = (identity, NodeStanding.Running, "");
         _ = WatchAsync(session);
         Started?.Invoke(session);
@@ -196,7 +196,7 @@ public sealed class NodeHost : IAsyncDisposable
         if (_session is { } session)
         {
             _session = null;
-            await session.DisposeAsync().ConfigureAwait(false);
+            await session.DisposeAsync();
         }
     }
 
@@ -221,7 +221,7 @@ public sealed class NodeHost : IAsyncDisposable
     /// <summary>Stops the session because this node can no longer continue as this member.</summary>
     public async Task RetireAsync(ClusterSession session, string problem)
     {
-        using var turn = await _turns.TakeAsync().ConfigureAwait(false);
+        using var turn = await _turns.TakeAsync();
         if (_session == session && Standing == NodeStanding.Running)
         {
             session.Stop();
@@ -235,7 +235,7 @@ public sealed class NodeHost : IAsyncDisposable
     {
         try
         {
-            await duty.ConfigureAwait(false);
+            await duty;
         }
         catch (Exception failure)
         {
@@ -252,12 +252,12 @@ public sealed class NodeHost : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _rejoining.EndAsync().ConfigureAwait(false);
-        using (await _turns.TakeAsync().ConfigureAwait(false))
+        await _stop.CancelAsync();
+        await _rejoining.EndAsync();
+        using (await _turns.TakeAsync())
         {
-            await DropAheadAsync().ConfigureAwait(false);
-            await StopSessionAsync().ConfigureAwait(false);
+            await DropAheadAsync();
+            await StopSessionAsync();
         }
 
         _stop.Dispose();
@@ -271,7 +271,7 @@ public sealed class NodeHost : IAsyncDisposable
     {
         try
         {
-            using var turn = await _turns.TakeAsync().ConfigureAwait(false);
+            using var turn = await _turns.TakeAsync();
             if (_session != session || epoch <= session.Epoch)
             {
                 return;
@@ -279,10 +279,10 @@ public sealed class NodeHost : IAsyncDisposable
 
             Logger.LogWarning("The cluster is in epoch {Epoch}; moving the state of epoch {Old} aside and downloading it again", epoch.Value, session.Epoch.Value);
             Standing = NodeStanding.Joining;
-            await StopSessionAsync().ConfigureAwait(false);
+            await StopSessionAsync();
             Leftovers.MoveAside(Folder, "before-epoch", Clock.GetUtcNow());
             ObserverMark.Write(Folder, epoch);
-            await StartSessionAsync().ConfigureAwait(false);
+            await StartSessionAsync();
         }
         catch (Exception failure)
         {
@@ -317,7 +317,7 @@ public sealed class NodeHost : IAsyncDisposable
         if (_ahead is { } ahead)
         {
             _ahead = null;
-            await ahead.DisposeAsync().ConfigureAwait(false);
+            await ahead.DisposeAsync();
         }
     }
 
@@ -326,7 +326,7 @@ public sealed class NodeHost : IAsyncDisposable
         _identity = identity;
         if (HasState)
         {
-            await StartSessionAsync(identity).ConfigureAwait(false);
+            await StartSessionAsync(identity);
         }
         else
         {
@@ -359,7 +359,7 @@ public sealed class NodeHost : IAsyncDisposable
         {
             if (IdentityFolder.Exists)
             {
-                await TakeUpAsync(IdentityFolder.Load()).ConfigureAwait(false);
+                await TakeUpAsync(IdentityFolder.Load());
             }
             else
             {
@@ -377,9 +377,9 @@ public sealed class NodeHost : IAsyncDisposable
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, given);
         try
         {
-            await RejoinFlow.RunAsync(this, diskMs, stop.Token).ConfigureAwait(false);
-            using var turn = await _turns.TakeAsync().ConfigureAwait(false);
-            await StartSessionAsync().ConfigureAwait(false);
+            await RejoinFlow.RunAsync(this, diskMs, stop.Token);
+            using var turn = await _turns.TakeAsync();
+            await StartSessionAsync();
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -404,14 +404,14 @@ public sealed class NodeHost : IAsyncDisposable
     private async Task WatchAsync(ClusterSession session)
     {
         var failed = session.Store.Failed;
-        var first = await Task.WhenAny(session.Ended, failed).ConfigureAwait(false);
-        var failure = first == failed ? await failed.ConfigureAwait(false) : await session.Ended.ConfigureAwait(false);
+        var first = await Task.WhenAny(session.Ended, failed);
+        var failure = first == failed ? await failed : await session.Ended;
         switch (failure)
         {
             case null or TimeoutException:
                 break;
             case NewerCommandException or PullDivergedException:
-                await RetireAsync(session, failure.Message).ConfigureAwait(false);
+                await RetireAsync(session, failure.Message);
                 break;
             default:
                 _fatal.TrySetResult(failure);

@@ -26,7 +26,7 @@ internal sealed class PeerSeeking(NodeHost host, ClusterSession session)
         try
         {
             var answer = await session.Channels.Client("", address)
-                .HelloAsync(new HelloRequest { ProtocolVersion = PeerProtocol.Version }, deadline: DateTime.UtcNow + Patience).ResponseAsync.ConfigureAwait(false);
+                .HelloAsync(new HelloRequest { ProtocolVersion = PeerProtocol.Version }, deadline: DateTime.UtcNow + Patience).ResponseAsync;
             session.Met(answer.NodeId, address);
         }
         catch (RpcException failure)

@@ -40,7 +40,7 @@ internal static class RecoverFlow
                 return false;
             }
 
-            await Task.Delay(Pause, cancel).ConfigureAwait(false);
+            await Task.Delay(Pause, cancel);
         }
 
         return true;
@@ -51,7 +51,7 @@ internal static class RecoverFlow
     public static async Task RequireAloneAsync(MemberSession session, CancellationToken cancel)
     {
         var others = session.Configuration.All.Where(m => m.Node != session.NodeId);
-        var answers = await Task.WhenAll(others.Select(m => AskAsync(session, m, cancel))).ConfigureAwait(false);
+        var answers = await Task.WhenAll(others.Select(m => AskAsync(session, m, cancel)));
         foreach (var answer in answers.OfType<HelloReply>())
         {
             if (answer.Epoch > session.LogIdentity.Epoch.Value)
@@ -74,7 +74,7 @@ internal static class RecoverFlow
         {
             return await session.Channels.Client(member.Node, member.Address)
                 .HelloAsync(new HelloRequest { ProtocolVersion = PeerProtocol.Version }, deadline: DateTime.UtcNow + HelloPatience, cancellationToken: cancel)
-                .ResponseAsync.ConfigureAwait(false);
+                .ResponseAsync;
         }
         catch (RpcException refusal) when (refusal.StatusCode == StatusCode.PermissionDenied)
         {
@@ -144,7 +144,7 @@ internal static class RecoverFlow
     {
         var identity = session.LogIdentity with { Member = MemberIds.New(), Epoch = session.LogIdentity.Epoch.Next() };
         var self = new Member(identity.Member, session.NodeId, host.Address, MemberRole.Voter);
-        await host.StopSessionAsync().ConfigureAwait(false);
+        await host.StopSessionAsync();
         using (var log = DurableLog.Open(new LibcDisk(host.Folder.LogPath), LogOptions.Default with { KeepsSpare = true }))
         {
             var hardState = new HardState(log.HardState.Term.Next(), MemberId.None, log.HardState.Commit);
@@ -152,6 +152,6 @@ internal static class RecoverFlow
         }
 
         host.Logger.LogWarning("Forced recovery: epoch {Epoch} starts with this node as the only member", identity.Epoch.Value);
-        await host.StartSessionAsync().ConfigureAwait(false);
+        await host.StartSessionAsync();
     }
 }

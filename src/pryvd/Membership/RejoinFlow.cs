@@ -49,7 +49,7 @@ internal static class RejoinFlow
             NewMember = MemberIds.New().ToString(),
             DiskMs = diskMs,
         };
-        var reply = await UntilAnsweredAsync(host, channels, peers, request, stop).ConfigureAwait(false);
+        var reply = await UntilAnsweredAsync(host, channels, peers, request, stop);
         Leftovers.MoveAside(host.Folder, "before-rejoin", host.Clock.GetUtcNow());
         if (reply.Member.Length == 0)
         {
@@ -59,7 +59,7 @@ internal static class RejoinFlow
         }
 
         book.Remember(reply.Peers);
-        await CreateAsync(host, reply, stop).ConfigureAwait(false);
+        await CreateAsync(host, reply, stop);
         host.Logger.LogInformation("The cluster has readmitted this node as {Member}", reply.Member.Length > 0 ? $"member {reply.Member}" : "an observer");
     }
 
@@ -78,7 +78,7 @@ internal static class RejoinFlow
                 host.Logger.LogWarning("This node will rejoin as soon as its disk has free space: {Reason}", failure.Message);
             }
 
-            await Task.Delay(Pause, stop).ConfigureAwait(false);
+            await Task.Delay(Pause, stop);
         }
     }
 
@@ -99,10 +99,10 @@ internal static class RejoinFlow
             {
                 try
                 {
-                    await host.Own.LookAsync([peer.Address]).ConfigureAwait(false);
+                    await host.Own.LookAsync([peer.Address]);
                     request.Address = host.Address;
                     return await channels.Client(peer.Node, peer.Address)
-                        .RejoinAsync(request, deadline: DateTime.UtcNow + Patience, cancellationToken: stop).ResponseAsync.ConfigureAwait(false);
+                        .RejoinAsync(request, deadline: DateTime.UtcNow + Patience, cancellationToken: stop).ResponseAsync;
                 }
                 catch (RpcException refusal) when (refusal.StatusCode is StatusCode.PermissionDenied or StatusCode.NotFound)
                 {
@@ -114,7 +114,7 @@ internal static class RejoinFlow
                 }
             }
 
-            await Task.Delay(Pause, stop).ConfigureAwait(false);
+            await Task.Delay(Pause, stop);
         }
     }
 }

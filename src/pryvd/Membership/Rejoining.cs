@@ -22,7 +22,7 @@ internal sealed class Rejoining
     /// <summary>Cancels the task and waits for it to finish.</summary>
     public async Task EndAsync()
     {
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(false);
+        await _stop.CancelAsync();
+        await _running;
     }
 }

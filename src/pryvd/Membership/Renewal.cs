@@ -35,7 +35,7 @@ internal sealed class Renewal(NodeHost host, ClusterSession session, LeaderCalls
                 SealingKey = ByteString.CopyFrom(session.Identity.SealingPublicKey),
             };
             var reply = await leader.CallAsync<RenewReply>(
-                "/pryv.internal.v1.Peer/Renew", request, new Model.Actor(session.NodeName, -1, 0), DateTime.UtcNow + Patience, CancellationToken.None).ConfigureAwait(false);
+                "/pryv.internal.v1.Peer/Renew", request, new Model.Actor(session.NodeName, -1, 0), DateTime.UtcNow + Patience, CancellationToken.None);
             host.IdentityFolder.InstallRenewed(reply.Certificate.ToByteArray());
             session.Parts.Renewed(host.IdentityFolder.Load());
             session.Channels.Renew();

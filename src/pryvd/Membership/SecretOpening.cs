@@ -23,7 +23,7 @@ internal sealed class SecretOpening(NodeHost host, LeaderCalls leader)
     /// <summary>Returns the decrypted values as JSON, in the order of the request.</summary>
     /// <exception cref="Grpc.Core.RpcException">A value cannot be decrypted, or no leader answered.</exception>
     public async Task<IReadOnlyList<string>> OpenAsync(IReadOnlyList<ExtraVar> items, Actor caller, DateTime deadline, CancellationToken cancel) =>
-        host.IdentityFolder.Custody.Exists ? OpenHere(items) : await OpenByLeaderAsync(host.RequireSession(), items, caller, deadline, cancel).ConfigureAwait(false);
+        host.IdentityFolder.Custody.Exists ? OpenHere(items) : await OpenByLeaderAsync(host.RequireSession(), items, caller, deadline, cancel);
 
     /// <summary>Returns the encryption context for a secret that is sent to a node.</summary>
     public static SealContext ForNode(CertifiedName node, VarName name) => SealContext.ForNode(node, "variable " + name);
@@ -56,7 +56,7 @@ internal sealed class SecretOpening(NodeHost host, LeaderCalls leader)
         foreach (var batch in Batches(items))
         {
             var request = new OpenSecretsRequest { Vars = { batch.Select(Message) } };
-            var reply = await leader.CallAsync<OpenSecretsReply>(Method, request, caller, deadline, cancel).ConfigureAwait(false);
+            var reply = await leader.CallAsync<OpenSecretsReply>(Method, request, caller, deadline, cancel);
             values.AddRange(batch.Zip(reply.Sealed, (item, value) => Guarded(
                 item.Name, () => Text(Sealing.Open(key, value.Span, ForNode(session.Identity.Name, item.Name))))));
         }

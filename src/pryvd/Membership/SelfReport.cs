@@ -45,7 +45,7 @@ internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCa
 
         var envelope = RequestIds.Envelope("", actor, "report");
         envelope.ReportNode = report;
-        var reply = await LeaderCalls.ProposeAsync(session, envelope).ConfigureAwait(false);
+        var reply = await LeaderCalls.ProposeAsync(session, envelope);
         return new WriteReply { Index = reply.Index };
     });
 
@@ -53,7 +53,7 @@ internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCa
 
     private async Task RunOnceAsync()
     {
-        await LookAsync().ConfigureAwait(false);
+        await LookAsync();
         if (host.Clock.GetElapsedTime(_countedAt) >= Hour)
         {
             _countedAt = host.Clock.GetTimestamp();
@@ -67,16 +67,16 @@ internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCa
             await Task.WhenAny(trustChanged, session.Ended, Task.Delay(Pace));
         }
 
-        if (await _way.IsAloneAsync().ConfigureAwait(false) && session.Parts.Trust.IsVerified)
+        if (await _way.IsAloneAsync() && session.Parts.Trust.IsVerified)
         {
-            await TryAsync().ConfigureAwait(false);
+            await TryAsync();
         }
     }
 
     private async Task LookAsync()
     {
         var before = host.Address;
-        await session.LookAtAddressAsync().ConfigureAwait(false);
+        await session.LookAtAddressAsync();
         if (host.Address != before)
         {
             host.Logger.LogInformation("This node's address changed to {Address} (was {Before})", host.Address, before);
@@ -105,7 +105,7 @@ internal sealed class SelfReport(NodeHost host, ClusterSession session, LeaderCa
         try
         {
             await leader.CallAsync<WriteReply>(
-                Method, Report(tags, warnings, trouble), new Actor(session.NodeName, -1, 0), DateTime.UtcNow + Patience, CancellationToken.None).ConfigureAwait(false);
+                Method, Report(tags, warnings, trouble), new Actor(session.NodeName, -1, 0), DateTime.UtcNow + Patience, CancellationToken.None);
         }
         catch (RpcException failure)
         {

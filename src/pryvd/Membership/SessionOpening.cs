@@ -17,14 +17,14 @@ internal static class SessionOpening
         if (DurableLog.Exists(new LibcDisk(parts.Folder.LogPath)))
         {
             DurableFile.Delete(parts.Folder.ObserverPath);
-            var member = await MemberSession.StartAsync(parts, stop).ConfigureAwait(false);
+            var member = await MemberSession.StartAsync(parts, stop);
             member.CeasedToVote += () => host.IdentityFolder.Custody.Drop();
             member.Transport.NewerEpoch += epoch => _ = host.RetireAsync(member, StartCheck.Over(member.Epoch, epoch, parts));
             return member;
         }
 
         var mark = ObserverMark.Read(parts.Folder) ?? throw new SessionException($"{parts.Folder.ObserverPath} does not exist.");
-        var observer = await ObserverSession.StartAsync(parts, mark, stop).ConfigureAwait(false);
+        var observer = await ObserverSession.StartAsync(parts, mark, stop);
         observer.Outdated += epoch => _ = Task.Run(() => host.BeginAnewAsync(observer, epoch));
         return observer;
     }

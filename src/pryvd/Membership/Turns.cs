@@ -7,7 +7,7 @@ internal sealed class Turns
 
     public async Task<IDisposable> TakeAsync()
     {
-        await _free.WaitAsync().ConfigureAwait(false);
+        await _free.WaitAsync();
         return new Turn(_free);
     }
 

@@ -35,8 +35,8 @@ internal sealed class OtlpPush : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(false);
+        await _stop.CancelAsync();
+        await _running;
         _stop.Dispose();
         _http.Dispose();
     }
@@ -48,9 +48,9 @@ internal sealed class OtlpPush : IAsyncDisposable
         {
             do
             {
-                Say(await SendAsync().ConfigureAwait(false));
+                Say(await SendAsync());
             }
-            while (await timer.WaitForNextTickAsync(_stop.Token).ConfigureAwait(false));
+            while (await timer.WaitForNextTickAsync(_stop.Token));
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
@@ -65,7 +65,7 @@ internal sealed class OtlpPush : IAsyncDisposable
         try
         {
             using var request = new HttpRequestMessage(HttpMethod.Post, _address) { Content = content };
-            using var reply = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, _stop.Token).ConfigureAwait(false);
+            using var reply = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, _stop.Token);
             return reply.IsSuccessStatusCode ? null : $"the server returned {(int)reply.StatusCode} {reply.ReasonPhrase}";
         }
         catch (HttpRequestException failure)

@@ -50,14 +50,14 @@ internal sealed class ForwardAnswering : ILinkEnd
     {
         var node = _access.RequireNode(_connection.Features);
         var caller = new Caller(node, _host.RequireSession().NameOfNode(node), over);
-        await LinkRecords.ReadAsync(_connection.Transport.Input, TakeAllAsync, over).ConfigureAwait(false);
+        await LinkRecords.ReadAsync(_connection.Transport.Input, TakeAllAsync, over);
 
         async ValueTask<ReadOnlySequence<byte>> TakeAllAsync(ReadOnlySequence<byte> received)
         {
             _access.RequireNode(_connection.Features);
             while (!BeginAll(ref received, caller))
             {
-                await _room.WaitAsync(over).ConfigureAwait(false);
+                await _room.WaitAsync(over);
                 _room.Release();
             }
 
@@ -109,7 +109,7 @@ internal sealed class ForwardAnswering : ILinkEnd
             var request = call.Request ?? new ForwardRequest();
             RequireMaySpeak(request, caller.Node);
             var actor = ActorMessage.Read(request.Actor) with { Node = caller.Name, Remote = request.Remote };
-            reply = new ForwardReply { Reply = await _leader.AnswerAsync(request.Method, request.Request, actor, caller.IsGone).ConfigureAwait(false) };
+            reply = new ForwardReply { Reply = await _leader.AnswerAsync(request.Method, request.Request, actor, caller.IsGone) };
         }
         catch (Exception failure)
         {

@@ -45,12 +45,12 @@ internal sealed class LinkListener(ILogger logger, IReadOnlyDictionary<SslApplic
                 DeadPeers.Notice(transport.Socket);
             }
 
-            if (await RefusalOfAsync(connection, end, over.Token).ConfigureAwait(false) is { } refusal)
+            if (await RefusalOfAsync(connection, end, over.Token) is { } refusal)
             {
-                await end.RefuseAsync(refusal).ConfigureAwait(false);
+                await end.RefuseAsync(refusal);
             }
 
-            await HearAsync(connection, over.Token).ConfigureAwait(false);
+            await HearAsync(connection, over.Token);
         }
         catch (Exception gone) when (gone is IOException or SocketException or ObjectDisposedException or OperationCanceledException or ConnectionAbortedException)
         {
@@ -63,7 +63,7 @@ internal sealed class LinkListener(ILogger logger, IReadOnlyDictionary<SslApplic
     {
         try
         {
-            await end.TakeAsync(over).ConfigureAwait(false);
+            await end.TakeAsync(over);
             return null;
         }
         catch (RpcException refused)
@@ -89,7 +89,7 @@ internal sealed class LinkListener(ILogger logger, IReadOnlyDictionary<SslApplic
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(over);
         patience.CancelAfter(HearingPatience);
         var input = connection.Transport.Input;
-        while (await input.ReadAsync(patience.Token).ConfigureAwait(false) is { IsCompleted: false } read)
+        while (await input.ReadAsync(patience.Token) is { IsCompleted: false } read)
         {
             input.AdvanceTo(read.Buffer.End);
         }

@@ -31,7 +31,7 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     public async Task TakeAsync(CancellationToken over)
     {
         var node = access.RequireNode(connection.Features);
-        var opening = await ReadOpeningAsync(over).ConfigureAwait(false);
+        var opening = await ReadOpeningAsync(over);
         var opened = host.RequireSession();
         if (node != opened.NodeId || opening.Start is null)
         {
@@ -40,7 +40,7 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
 
         if (opening.Start is { } question)
         {
-            await AnswerAsync(new LinkAnswer { Start = AnswerTo(question, new Epoch(opening.Epoch), node, opened) }).ConfigureAwait(false);
+            await AnswerAsync(new LinkAnswer { Start = AnswerTo(question, new Epoch(opening.Epoch), node, opened) });
             return;
         }
 
@@ -49,9 +49,9 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
         Introduce(session, node, opening);
         session.Transport.Called(node, opening.Address);
         var answeredAt = host.Clock.GetTimestamp();
-        await AcceptAsync(session).ConfigureAwait(false);
+        await AcceptAsync(session);
         LinkReading.GoOnInline(connection);
-        await LinkRecords.ReadAsync(connection.Transport.Input, TakeAllAsync, over).ConfigureAwait(false);
+        await LinkRecords.ReadAsync(connection.Transport.Input, TakeAllAsync, over);
 
         async ValueTask<ReadOnlySequence<byte>> TakeAllAsync(ReadOnlySequence<byte> received)
         {
@@ -66,7 +66,7 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
             if (host.Clock.GetElapsedTime(answeredAt) >= LinkPulse.Pace)
             {
                 answeredAt = host.Clock.GetTimestamp();
-                await AcceptAsync(session).ConfigureAwait(false);
+                await AcceptAsync(session);
             }
 
             return received;
@@ -137,12 +137,12 @@ internal sealed class MessageLink(NodeHost host, PeerAccess access, ConnectionCo
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(over);
         patience.CancelAfter(OpeningPatience);
-        return LinkOpening.Parser.ParseFrom(await LinkRecords.FirstAsync(connection.Transport.Input, MaxOpeningBytes, patience.Token).ConfigureAwait(false));
+        return LinkOpening.Parser.ParseFrom(await LinkRecords.FirstAsync(connection.Transport.Input, MaxOpeningBytes, patience.Token));
     }
 
     private Task AcceptAsync(MemberSession session) => AnswerAsync(new LinkAnswer { Moved = { session.Transport.Moved } });
 
-    private async Task AnswerAsync(LinkAnswer answer) => await connection.Transport.Output.WriteAsync(LinkRecords.Of(answer)).ConfigureAwait(false);
+    private async Task AnswerAsync(LinkAnswer answer) => await connection.Transport.Output.WriteAsync(LinkRecords.Of(answer));
 
     private void RequireSame(MemberSession session)
     {

@@ -52,12 +52,12 @@ internal static class PeerListener
         app.MapGrpcService<HealthServiceImpl>();
         try
         {
-            await app.StartAsync().ConfigureAwait(false);
+            await app.StartAsync();
             return app;
         }
         catch (IOException taken)
         {
-            await app.DisposeAsync().ConfigureAwait(false);
+            await app.DisposeAsync();
             throw new StartupException(
                 $"The peer port {listen} cannot be bound: {taken.Message} Stop what uses it, or choose another with --listen.", taken);
         }

@@ -142,7 +142,7 @@ internal sealed class PeerService(NodeHost host, LeaderCalls leader, ArtifactSto
     public override async Task<RemovalAnswer> FindRemoval(RemovalQuestion request, ServerCallContext context)
     {
         var session = host.RequireSession();
-        await Reads.ConfirmAsync(session, context).ConfigureAwait(false);
+        await Reads.ConfirmAsync(session, context);
         var (isRemoved, state) = (access.IsRemoved(context), session.Store.Read().State);
         var elsewhere = isRemoved ? state.Running.Assignments.All.Where(held => held.Spec.KeepsData && state.Nodes.Find(held.Node) is { } node && Model.Components.RouteTable.IsServing(state, held, node) && !Operations.RestoreJob.IsNew(state, held.Instance)) : [];
         return new RemovalAnswer { Removed = isRemoved, Epoch = session.Epoch.Value, Elsewhere = { elsewhere.Select(held => held.Instance.ToString()) } };

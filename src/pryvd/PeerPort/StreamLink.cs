@@ -14,7 +14,7 @@ internal sealed class StreamLink(StreamServer streams, PeerAccess access, Connec
     public async Task TakeAsync(CancellationToken over)
     {
         var node = access.RequireNode(connection.Features);
-        await streams.ServeAsync(node, new PieceReader(_ => Task.FromResult(_input)), _output, over).ConfigureAwait(false);
+        await streams.ServeAsync(node, new PieceReader(_ => Task.FromResult(_input)), _output, over);
     }
 
     private static PieceWriter OutputOf(Stream stream) => new(_ => Task.FromResult(stream));

@@ -76,11 +76,11 @@ internal sealed class ForwardLink : IDisposable
     {
         try
         {
-            var link = await dial(_stop.Token).ConfigureAwait(false);
+            var link = await dial(_stop.Token);
             await using var stream = link.Stream;
             var writer = new LinkWriter<ForwardCall>(stream, _queue.Reader, LinkRecords.Write);
             Volatile.Write(ref _writer, writer);
-            await link.UseAsync(writer, LinkRecords.ReaderOf(stream, ReadBytes), PeerProtocol.MaxMessageBytes, Take, _stop.Token).ConfigureAwait(false);
+            await link.UseAsync(writer, LinkRecords.ReaderOf(stream, ReadBytes), PeerProtocol.MaxMessageBytes, Take, _stop.Token);
         }
         catch (RpcException failure)
         {

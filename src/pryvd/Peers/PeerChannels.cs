@@ -59,7 +59,7 @@ public sealed class PeerChannels(Func<X509Certificate2> certificate, PeerCertifi
     {
         var end = _linksEnd.Token;
         var tls = PeerTls.Client(certificate(), judge, node, refused, protocol);
-        var (stream, source) = _closed ? throw Ended() : await Places.DialAsync(node, address, place => LinkDialer.DialAsync(place, tls, cancel)).ConfigureAwait(false);
+        var (stream, source) = _closed ? throw Ended() : await Places.DialAsync(node, address, place => LinkDialer.DialAsync(place, tls, cancel));
         return new OpenLink(stream, end, source);
     }
 

@@ -16,7 +16,7 @@ internal sealed class PeerStreams(Func<CancellationToken, Task<OpenLink>> dial) 
             new PieceWriter(cancel => stream.WaitAsync(cancel)), new PieceReader(cancel => stream.WaitAsync(cancel)), Task.FromResult(new Metadata()), () => Status.DefaultSuccess, () => [], () => End(life, stream));
     }
 
-    private static async Task<Stream> StreamOf(Task<OpenLink> link) => (await link.ConfigureAwait(false)).Stream;
+    private static async Task<Stream> StreamOf(Task<OpenLink> link) => (await link).Stream;
 
     private static void End(CancellationTokenSource life, Task<Stream> stream)
     {

@@ -17,7 +17,7 @@ internal sealed class CallErrors(IHostApplicationLifetime lifetime, Func<Excepti
     {
         try
         {
-            var reply = await next().ConfigureAwait(false);
+            var reply = await next();
             return context.CancellationToken.IsCancellationRequested ? throw Ended(context) : reply;
         }
         catch (RpcException refusal)

@@ -29,7 +29,7 @@ internal abstract class CallInterceptor : Interceptor
 
     private static async Task<bool> Done(Task handler)
     {
-        await handler.ConfigureAwait(false);
+        await handler;
         return true;
     }
 }

@@ -62,13 +62,13 @@ internal static class GrpcApp
     {
         if (http.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method.Type is null or MethodType.Unary)
         {
-            await next(http).ConfigureAwait(false);
+            await next(http);
             return;
         }
 
         var lifetime = http.RequestServices.GetRequiredService<IHostApplicationLifetime>();
         using var both = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, lifetime.ApplicationStopping);
         http.RequestAborted = both.Token;
-        await next(http).ConfigureAwait(false);
+        await next(http);
     }
 }

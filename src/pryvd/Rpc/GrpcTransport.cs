@@ -71,7 +71,7 @@ public static class GrpcTransport
     {
         try
         {
-            await socket.ConnectAsync(to, cancel).ConfigureAwait(false);
+            await socket.ConnectAsync(to, cancel);
             return new NetworkStream(socket, ownsSocket: true);
         }
         catch

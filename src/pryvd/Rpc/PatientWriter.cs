@@ -16,7 +16,7 @@ internal sealed class PatientWriter<T>(IServerStreamWriter<T> stream, TimeSpan p
         var write = stream.WriteAsync(message, context.CancellationToken);
         try
         {
-            await write.WaitAsync(patience, context.CancellationToken).ConfigureAwait(false);
+            await write.WaitAsync(patience, context.CancellationToken);
         }
         catch (TimeoutException)
         {

@@ -175,8 +175,8 @@ public abstract class ClusterSession : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         Store.EndWaiting();
-        await Pulls.CloseAsync().ConfigureAwait(false);
-        await CloseAsync().ConfigureAwait(false);
+        await Pulls.CloseAsync();
+        await CloseAsync();
         Forwarding.Dispose();
         Channels.Dispose();
         Copies.Dispose();

@@ -147,7 +147,7 @@ public sealed class MemberSession : ClusterSession
         var checking = StartCheck.RunAsync(log.Identity, MembersOf(log), parts, giveUp.Token);
         try
         {
-            store = await parts.OpenStateAsync().ConfigureAwait(false);
+            store = await parts.OpenStateAsync();
             Reconcile(log, store, parts);
             if (store.Configuration.IsEmpty && !log.Base.Configuration.IsEmpty)
             {
@@ -155,7 +155,7 @@ public sealed class MemberSession : ClusterSession
                 store.BeginWith(log.Base.Configuration);
             }
 
-            if (await checking.ConfigureAwait(false) > log.Last)
+            if (await checking > log.Last)
             {
                 throw SessionException.OfOldDisk(parts.Folder, store.Read().State);
             }
@@ -164,8 +164,8 @@ public sealed class MemberSession : ClusterSession
         }
         catch
         {
-            await giveUp.CancelAsync().ConfigureAwait(false);
-            await Task.WhenAny(checking).ConfigureAwait(false);
+            await giveUp.CancelAsync();
+            await Task.WhenAny(checking);
             store?.Dispose();
             log.Dispose();
             throw;
@@ -230,7 +230,7 @@ public sealed class MemberSession : ClusterSession
     private protected override async ValueTask CloseAsync()
     {
         Runner.Dispose();
-        await Transport.DisposeAsync().ConfigureAwait(false);
+        await Transport.DisposeAsync();
         _log.Dispose();
     }
 

@@ -55,7 +55,7 @@ internal static class StartCheck
         using var channels = ChannelsOf(parts);
         var question = PeerProtocol.StartOf(new LogIdentity(Guid.ParseExact(parts.Identity.Cluster.ClusterId, "N"), MemberId.None, epoch), parts.Run, parts.Own.Current);
         var places = addresses.Distinct().Where(address => address != parts.Own.Current).ToList();
-        var answers = await Task.WhenAll(places.Select(place => AskAsync(channels, question, parts.Identity.Cluster.NodeId, place, stop))).ConfigureAwait(false);
+        var answers = await Task.WhenAll(places.Select(place => AskAsync(channels, question, parts.Identity.Cluster.NodeId, place, stop)));
         if (answers.FirstOrDefault(answer => answer?.Start is { Run.Length: > 0 } start && start.Run != parts.Run && start.Epoch >= epoch.Value) is { } other)
         {
             var place = places[Array.IndexOf(answers, other)];
@@ -73,14 +73,14 @@ internal static class StartCheck
         {
             try
             {
-                await RequireAloneAsync(parts, Epoch.First, [place], stop).ConfigureAwait(false);
+                await RequireAloneAsync(parts, Epoch.First, [place], stop);
             }
             catch (SessionException)
             {
                 // Expected: the original is still running.
             }
 
-            await Task.WhenAny(Task.Delay(Pace, stop)).ConfigureAwait(false);
+            await Task.WhenAny(Task.Delay(Pace, stop));
             if (stop.IsCancellationRequested)
             {
                 return;
@@ -94,15 +94,15 @@ internal static class StartCheck
         using var channels = ChannelsOf(parts);
         if (parts.Counted.Starts == 0)
         {
-            await RequireKnownAsync(channels, members.Where(member => member.Node != self), stop).ConfigureAwait(false);
+            await RequireKnownAsync(channels, members.Where(member => member.Node != self), stop);
         }
 
         var question = PeerProtocol.StartOf(own, parts.Run, parts.Own.Current);
-        var answers = (await Task.WhenAll(members.Where(member => member.Node != self).Select(member => AskAsync(channels, question, member.Node, member.Address, stop))).ConfigureAwait(false))
+        var answers = (await Task.WhenAll(members.Where(member => member.Node != self).Select(member => AskAsync(channels, question, member.Node, member.Address, stop))))
             .OfType<LinkAnswer>().ToList();
 
         // Check for a clone first: following the advice of the other errors would make this machine displace the original.
-        await RequireAloneAsync(parts, own.Epoch, members.Where(member => member.Node == self).Select(member => member.Address).Concat(answers.SelectMany(answer => answer.Start?.Addresses ?? [])), stop).ConfigureAwait(false);
+        await RequireAloneAsync(parts, own.Epoch, members.Where(member => member.Node == self).Select(member => member.Address).Concat(answers.SelectMany(answer => answer.Start?.Addresses ?? [])), stop);
         var newest = new Epoch(answers.Select(answer => answer.NewerEpoch).Append(own.Epoch.Value).Max());
         if (newest > own.Epoch && !own.Member.IsNone)
         {
@@ -121,14 +121,14 @@ internal static class StartCheck
             try
             {
                 return await channels.Client(member.Node, member.Address)
-                    .HelloAsync(new HelloRequest { ProtocolVersion = PeerProtocol.Version }, deadline: DateTime.UtcNow + FirstPatience, cancellationToken: stop).ResponseAsync.ConfigureAwait(false);
+                    .HelloAsync(new HelloRequest { ProtocolVersion = PeerProtocol.Version }, deadline: DateTime.UtcNow + FirstPatience, cancellationToken: stop).ResponseAsync;
             }
             catch (RpcException)
             {
                 // The peer is not running, or has not started yet.
                 return null;
             }
-        })).ConfigureAwait(false);
+        }));
         if (answers.FirstOrDefault(answer => answer?.CommandVersion < CommandVersions.Beside) is { } older)
         {
             var (oldest, present) = (CommandVersions.ReleaseOf(CommandVersions.Beside), CommandVersions.ReleaseOf(CommandVersions.Known));
@@ -152,9 +152,9 @@ internal static class StartCheck
         patience.CancelAfter(timeout ?? Patience);
         try
         {
-            var link = await channels.LinkAsync(node, address, PeerProtocol.Messages, patience.Token).ConfigureAwait(false);
+            var link = await channels.LinkAsync(node, address, PeerProtocol.Messages, patience.Token);
             await using var stream = link.Stream;
-            return await LinkQuestion.AskAsync(stream, question, patience.Token).ConfigureAwait(false);
+            return await LinkQuestion.AskAsync(stream, question, patience.Token);
         }
         catch (Exception)
         {

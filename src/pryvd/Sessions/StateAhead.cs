@@ -25,10 +25,10 @@ internal sealed class StateAhead : IAsyncDisposable
         if (Take() is { } opening)
         {
             // A failure is ignored here: the next attempt to open the store will report it.
-            await Task.WhenAny(opening).ConfigureAwait(false);
+            await Task.WhenAny(opening);
             if (opening.IsCompletedSuccessfully)
             {
-                (await opening.ConfigureAwait(false)).Dispose();
+                (await opening).Dispose();
             }
         }
     }

@@ -25,7 +25,7 @@ internal sealed class VersionRaise(Func<ClusterState> state, Func<Task<LogIndex?
 
     public async Task<ProposalResult> ProposeAsync(CommandEnvelope command)
     {
-        await _turn.WaitAsync().ConfigureAwait(false);
+        await _turn.WaitAsync();
         try
         {
             if (BringsOlderNode(command))
@@ -59,7 +59,7 @@ internal sealed class VersionRaise(Func<ClusterState> state, Func<Task<LogIndex?
             return null;
         }
 
-        var raised = await propose(new CommandEnvelope { Actor = command.Actor, Cause = "all nodes understand it", RaiseClusterVersion = new RaiseClusterVersion { Version = version } }).ConfigureAwait(false);
+        var raised = await propose(new CommandEnvelope { Actor = command.Actor, Cause = "all nodes understand it", RaiseClusterVersion = new RaiseClusterVersion { Version = version } });
         return state().Cluster?.ClusterVersion >= version ? null : raised;
     }
 

@@ -122,7 +122,7 @@ public sealed class StateStore : IDisposable
                 return Applied;
             }
 
-            await change.WaitAsync(ct).ConfigureAwait(false);
+            await change.WaitAsync(ct);
         }
     }
 

@@ -64,24 +64,24 @@ internal sealed class JsonApi(IReadOnlyDictionary<string, JsonMethod> methods, A
             if (path.Length == 0)
             {
                 http.Response.ContentType = ContentType;
-                await http.Response.WriteAsync(List(mayChange: WhyNoPost(http) is null).ToJsonString() + "\n", http.RequestAborted).ConfigureAwait(false);
+                await http.Response.WriteAsync(List(mayChange: WhyNoPost(http) is null).ToJsonString() + "\n", http.RequestAborted);
                 return;
             }
 
             var method = methods.GetValueOrDefault(path)
                 ?? throw Errors.NotFound($"There is no method '{Clip.To(path, 80)}'; GET /v1 lists them.{Nearest.Hint(Clip.To(path, 80), methods.Keys)}");
             Admit(http, method);
-            var request = await JsonRequest.ReadAsync(http.Request, method.Request).ConfigureAwait(false);
+            var request = await JsonRequest.ReadAsync(http.Request, method.Request);
             if (Acts.Reveals(request) && !Visitors.IsLocalSocket(http))
             {
                 throw Refused(http, method, NoSecrets);
             }
 
-            await method.AnswerAsync(request, http).ConfigureAwait(false);
+            await method.AnswerAsync(request, http);
         }
         catch (RpcException refusal) when (!http.Response.HasStarted)
         {
-            await JsonErrors.WriteAsync(http, refusal.Status).ConfigureAwait(false);
+            await JsonErrors.WriteAsync(http, refusal.Status);
         }
         catch (OperationCanceledException) when (http.RequestAborted.IsCancellationRequested)
         {

@@ -29,7 +29,7 @@ internal static partial class JsonErrors
     {
         http.Response.StatusCode = HttpStatus(status.StatusCode);
         http.Response.ContentType = JsonApi.ContentType;
-        await http.Response.Body.WriteAsync(Text(status), http.RequestAborted).ConfigureAwait(false);
+        await http.Response.Body.WriteAsync(Text(status), http.RequestAborted);
     }
 
     private static int HttpStatus(StatusCode code) => code switch

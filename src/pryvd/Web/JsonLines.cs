@@ -45,7 +45,7 @@ internal sealed class JsonLines<T> : IServerStreamWriter<T>, IAsyncDisposable
         _timer.Dispose();
         if (_last.IsCompletedSuccessfully)
         {
-            await _http.Response.Body.WriteAsync(JsonErrors.Text(reason), _http.RequestAborted).ConfigureAwait(false);
+            await _http.Response.Body.WriteAsync(JsonErrors.Text(reason), _http.RequestAborted);
         }
         else
         {
@@ -56,7 +56,7 @@ internal sealed class JsonLines<T> : IServerStreamWriter<T>, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _timer.Dispose();
-        await _pulsing.ConfigureAwait(false);
+        await _pulsing;
     }
 
     /// <summary>
@@ -67,11 +67,11 @@ internal sealed class JsonLines<T> : IServerStreamWriter<T>, IAsyncDisposable
     {
         try
         {
-            while (await _timer.WaitForNextTickAsync().ConfigureAwait(false))
+            while (await _timer.WaitForNextTickAsync())
             {
                 if (_http.Response.HasStarted && _last.IsCompletedSuccessfully)
                 {
-                    await SendAsync("\n"u8.ToArray(), _http.RequestAborted).ConfigureAwait(false);
+                    await SendAsync("\n"u8.ToArray(), _http.RequestAborted);
                 }
             }
         }
@@ -91,7 +91,7 @@ internal sealed class JsonLines<T> : IServerStreamWriter<T>, IAsyncDisposable
 
     private async Task AfterAsync(Task former, byte[] line, CancellationToken cancel)
     {
-        await former.ConfigureAwait(false);
-        await _http.Response.Body.WriteAsync(line, cancel).ConfigureAwait(false);
+        await former;
+        await _http.Response.Body.WriteAsync(line, cancel);
     }
 }

@@ -23,9 +23,9 @@ internal sealed class JsonMethods(
         {
             var call = new JsonCall(method.FullName, http, http.RequestAborted);
             var reply = await audit.UnaryServerHandler(
-                (TRequest)request, call, (r, c) => errors.UnaryServerHandler(r, c, handler!)).ConfigureAwait(false);
+                (TRequest)request, call, (r, c) => errors.UnaryServerHandler(r, c, handler!));
             http.Response.ContentType = JsonApi.ContentType;
-            await http.Response.Body.WriteAsync(Encoding.UTF8.GetBytes(JsonApi.Format((IMessage)reply) + "\n"), http.RequestAborted).ConfigureAwait(false);
+            await http.Response.Body.WriteAsync(Encoding.UTF8.GetBytes(JsonApi.Format((IMessage)reply) + "\n"), http.RequestAborted);
         });
 
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
@@ -38,11 +38,11 @@ internal sealed class JsonMethods(
             {
                 await audit.ServerStreamingServerHandler(
                     (TRequest)request, lines, new JsonCall(method.FullName, http, end.Token),
-                    (r, l, c) => errors.ServerStreamingServerHandler(r, l, c, handler!)).ConfigureAwait(false);
+                    (r, l, c) => errors.ServerStreamingServerHandler(r, l, c, handler!));
             }
             catch (RpcException failure) when (http.Response.HasStarted)
             {
-                await lines.EndAsync(failure.Status).ConfigureAwait(false);
+                await lines.EndAsync(failure.Status);
             }
         });
 

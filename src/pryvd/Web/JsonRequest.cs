@@ -19,7 +19,7 @@ internal static class JsonRequest
     {
         if (HttpMethods.IsPost(request.Method))
         {
-            var text = await ReadBodyAsync(request).ConfigureAwait(false);
+            var text = await ReadBodyAsync(request);
             return Parse(text.Length == 0 ? "{}" : text, type);
         }
 
@@ -43,7 +43,7 @@ internal static class JsonRequest
         try
         {
             using var body = new StreamReader(request.Body);
-            return await body.ReadToEndAsync(request.HttpContext.RequestAborted).ConfigureAwait(false);
+            return await body.ReadToEndAsync(request.HttpContext.RequestAborted);
         }
         catch (BadHttpRequestException unfit)
         {

@@ -49,7 +49,7 @@ internal sealed class PageFile
         (http.Response.ContentType, http.Response.ContentLength) = (_type, _content.Length);
         if (!HttpMethods.IsHead(http.Request.Method))
         {
-            await http.Response.Body.WriteAsync(_content, http.RequestAborted).ConfigureAwait(false);
+            await http.Response.Body.WriteAsync(_content, http.RequestAborted);
         }
     }
 }

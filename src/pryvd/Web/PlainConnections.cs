@@ -32,13 +32,13 @@ internal sealed class PlainConnections : IConnectionListenerFactory, IConnection
     /// <summary>Connection middleware for the local socket's gRPC server.</summary>
     public ConnectionDelegate Sort(ConnectionDelegate grpc) => async connection =>
     {
-        switch (await IsHttp2Async(connection).ConfigureAwait(false))
+        switch (await IsHttp2Async(connection))
         {
             case true:
-                await grpc(connection).ConfigureAwait(false);
+                await grpc(connection);
                 break;
             case false:
-                await PassOnAsync(connection).ConfigureAwait(false);
+                await PassOnAsync(connection);
                 break;
         }
     };
@@ -48,7 +48,7 @@ internal sealed class PlainConnections : IConnectionListenerFactory, IConnection
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) => ValueTask.FromResult<IConnectionListener>(this);
 
     public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default) =>
-        await _waiting.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false) && _waiting.Reader.TryRead(out var next) ? next : null;
+        await _waiting.Reader.WaitToReadAsync(cancellationToken) && _waiting.Reader.TryRead(out var next) ? next : null;
 
     public ValueTask UnbindAsync(CancellationToken cancellationToken = default)
     {
@@ -61,7 +61,7 @@ internal sealed class PlainConnections : IConnectionListenerFactory, IConnection
         _waiting.Writer.TryComplete();
         while (_waiting.Reader.TryRead(out var late))
         {
-            await late.DisposeAsync().ConfigureAwait(false);
+            await late.DisposeAsync();
         }
     }
 
@@ -70,8 +70,8 @@ internal sealed class PlainConnections : IConnectionListenerFactory, IConnection
         var handed = new HandedConnection(connection);
         if (_waiting.Writer.TryWrite(handed))
         {
-            await Serving().ConfigureAwait(false);
-            await handed.Ended.ConfigureAwait(false);
+            await Serving();
+            await handed.Ended;
         }
     }
 
@@ -84,7 +84,7 @@ internal sealed class PlainConnections : IConnectionListenerFactory, IConnection
         {
             while (true)
             {
-                var read = await input.ReadAsync(stopping).ConfigureAwait(false);
+                var read = await input.ReadAsync(stopping);
                 var isEnough = read.Buffer.Length >= Http2.Length;
                 var isHttp2 = isEnough && BeginsWithHttp2(read.Buffer);
                 input.AdvanceTo(read.Buffer.Start, isEnough ? read.Buffer.Start : read.Buffer.End);

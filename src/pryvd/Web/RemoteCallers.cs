@@ -65,7 +65,7 @@ internal sealed class RemoteCallers
         }
 
         _log.Security("A caller at {Address} was refused: unknown token", $"{http.Connection.RemoteIpAddress}");
-        await Task.Delay(Pause, http.RequestAborted).ConfigureAwait(false);
+        await Task.Delay(Pause, http.RequestAborted);
         return false;
     }
 

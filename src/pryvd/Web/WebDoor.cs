@@ -22,36 +22,36 @@ internal sealed class WebDoor(JsonApi api, NodeMetrics metrics, RemoteCallers? c
     {
         using var answering = http.Features.Get<ConnectionPlaces.Place>()?.Work();
         Protect(http.Response.Headers);
-        if (http.Request.IsHttps && !await callers!.AdmitsAsync(http).ConfigureAwait(false))
+        if (http.Request.IsHttps && !await callers!.AdmitsAsync(http))
         {
             http.Response.Headers.WWWAuthenticate = "Basic realm=\"pryvd\"";
-            await JsonErrors.WriteAsync(http, new Status(StatusCode.Unauthenticated, "A token is required: send 'Authorization: Bearer TOKEN', or use it as the password with any user name.")).ConfigureAwait(false);
+            await JsonErrors.WriteAsync(http, new Status(StatusCode.Unauthenticated, "A token is required: send 'Authorization: Bearer TOKEN', or use it as the password with any user name."));
         }
         else if (Visitors.Refusal(http.Request) is { } reason)
         {
-            await JsonErrors.WriteAsync(http, new Status(StatusCode.PermissionDenied, reason)).ConfigureAwait(false);
+            await JsonErrors.WriteAsync(http, new Status(StatusCode.PermissionDenied, reason));
         }
         else if (http.Request.Path.StartsWithSegments(ApiPath, StringComparison.Ordinal, out var method))
         {
-            await api.AnswerAsync(http, method.Value!.Trim('/')).ConfigureAwait(false);
+            await api.AnswerAsync(http, method.Value!.Trim('/'));
         }
         else if (http.Request.Path == MetricsPath && !HttpMethods.IsPost(http.Request.Method))
         {
             http.Response.ContentType = PrometheusText.ContentType;
-            await http.Response.WriteAsync(PrometheusText.Of(metrics.Read(), metrics.Common), http.RequestAborted).ConfigureAwait(false);
+            await http.Response.WriteAsync(PrometheusText.Of(metrics.Read(), metrics.Common), http.RequestAborted);
         }
         else if (http.Request.Path == DescriptionPath && !HttpMethods.IsPost(http.Request.Method))
         {
             http.Response.ContentType = JsonApi.ContentType;
-            await http.Response.WriteAsync(api.Describe(), http.RequestAborted).ConfigureAwait(false);
+            await http.Response.WriteAsync(api.Describe(), http.RequestAborted);
         }
         else if (PageFile.Find(http.Request.Path.Value!) is { } file && !HttpMethods.IsPost(http.Request.Method))
         {
-            await file.WriteAsync(http).ConfigureAwait(false);
+            await file.WriteAsync(http);
         }
         else
         {
-            await JsonErrors.WriteAsync(http, new Status(StatusCode.NotFound, $"There is nothing at {http.Request.Path}; the dashboard is at /, the API at {ApiPath}, described in {DescriptionPath}, and metrics are at {MetricsPath}.")).ConfigureAwait(false);
+            await JsonErrors.WriteAsync(http, new Status(StatusCode.NotFound, $"There is nothing at {http.Request.Path}; the dashboard is at /, the API at {ApiPath}, described in {DescriptionPath}, and metrics are at {MetricsPath}."));
         }
     }
 

@@ -46,7 +46,7 @@ internal sealed class WebServer : IAsyncDisposable
         connections.Serving = () => server._app.Value;
         if (port is not null)
         {
-            await server._app.Value.ConfigureAwait(false);
+            await server._app.Value;
             log.Information(callers is null ? "The dashboard is at http://{Address}/ for all users of this machine" : "The dashboard is at https://{Address}/ for callers with a token", port);
         }
 
@@ -55,7 +55,7 @@ internal sealed class WebServer : IAsyncDisposable
 
     public Task StopAsync() => IfRunningAsync(app => app.StopAsync());
 
-    public async ValueTask DisposeAsync() => await IfRunningAsync(app => app.DisposeAsync().AsTask()).ConfigureAwait(false);
+    public async ValueTask DisposeAsync() => await IfRunningAsync(app => app.DisposeAsync().AsTask());
 
     private static void GivePlaces(ListenOptions listen)
     {
@@ -66,7 +66,7 @@ internal sealed class WebServer : IAsyncDisposable
             if (place is not null)
             {
                 connection.Features.Set(place);
-                await next(connection).ConfigureAwait(false);
+                await next(connection);
             }
         });
     }
@@ -75,7 +75,7 @@ internal sealed class WebServer : IAsyncDisposable
     {
         if (_app.IsValueCreated)
         {
-            await end(await _app.Value.ConfigureAwait(false)).ConfigureAwait(false);
+            await end(await _app.Value);
         }
     }
 
@@ -105,12 +105,12 @@ internal sealed class WebServer : IAsyncDisposable
         app.Run(new WebDoor(JsonApi.Of(grpc), metrics, callers).AnswerAsync);
         try
         {
-            await app.StartAsync().ConfigureAwait(false);
+            await app.StartAsync();
             return app;
         }
         catch (IOException taken)
         {
-            await app.DisposeAsync().ConfigureAwait(false);
+            await app.DisposeAsync();
             throw new StartupException($"The HTTP port {port} cannot be bound: {taken.Message} Stop what uses it, or choose another with --http.", taken);
         }
     }

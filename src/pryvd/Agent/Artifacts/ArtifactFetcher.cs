@@ -46,12 +46,12 @@ public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyL
         var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         while (_underWay.GetOrAdd(artifact.Sha256, turn.Task) is var other && other != turn.Task)
         {
-            await other.WaitAsync(cancel).ConfigureAwait(false);
+            await other.WaitAsync(cancel);
         }
 
         try
         {
-            return store.Find(artifact.Sha256) ?? await InSlotAsync(artifact, cancel).ConfigureAwait(false);
+            return store.Find(artifact.Sha256) ?? await InSlotAsync(artifact, cancel);
         }
         finally
         {
@@ -64,10 +64,10 @@ public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyL
 
     private async Task<string> InSlotAsync(ArtifactRef artifact, CancellationToken cancel)
     {
-        await _slots.WaitAsync(cancel).ConfigureAwait(false);
+        await _slots.WaitAsync(cancel);
         try
         {
-            return await FromPeersAsync(artifact, cancel).ConfigureAwait(false);
+            return await FromPeersAsync(artifact, cancel);
         }
         finally
         {
@@ -82,7 +82,7 @@ public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyL
         var asked = peers(artifact.Sha256).Take(MostPeers).ToList();
         foreach (var peer in asked)
         {
-            if (await TryAsync(peer, artifact, intake, failures, cancel).ConfigureAwait(false))
+            if (await TryAsync(peer, artifact, intake, failures, cancel))
             {
                 return store.Find(artifact.Sha256)!;
             }
@@ -97,14 +97,14 @@ public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyL
     {
         try
         {
-            await ReceiveAsync(peer, artifact, intake, cancel).ConfigureAwait(false);
+            await ReceiveAsync(peer, artifact, intake, cancel);
             if (!intake.IsComplete)
             {
                 failures.Add($"{peer.Name} stopped sending after {intake.Offset} of {artifact.Size} bytes");
                 return false;
             }
 
-            await intake.FinishAsync(cancel).ConfigureAwait(false);
+            await intake.FinishAsync(cancel);
             return true;
         }
         catch (RpcException none) when (none.StatusCode == StatusCode.NotFound)
@@ -130,7 +130,7 @@ public sealed class ArtifactFetcher(ArtifactStore store, Func<string, IReadOnlyL
         silent.CancelAfter(Patience);
         using var call = peer.Client().FetchArtifact(
             new FetchArtifactRequest { Sha256 = artifact.Sha256, Offset = intake.Offset }, cancellationToken: silent.Token);
-        while (await call.ResponseStream.MoveNext(silent.Token).ConfigureAwait(false))
+        while (await call.ResponseStream.MoveNext(silent.Token))
         {
             silent.CancelAfter(Patience);
             intake.Write(call.ResponseStream.Current.Data.Span);

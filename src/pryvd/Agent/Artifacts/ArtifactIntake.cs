@@ -94,7 +94,7 @@ public sealed class ArtifactIntake : IDisposable
         try
         {
             _file.Seek(0, SeekOrigin.Begin);
-            var hash = Convert.ToHexStringLower(await SHA256.HashDataAsync(_file, cancel).ConfigureAwait(false));
+            var hash = Convert.ToHexStringLower(await SHA256.HashDataAsync(_file, cancel));
             if (hash != _sha256 || _file.Length != _size)
             {
                 Restart();

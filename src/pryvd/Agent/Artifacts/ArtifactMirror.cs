@@ -25,8 +25,8 @@ internal static class ArtifactMirror
                 DeleteUnused(session, store);
             }
 
-            var all = session is MemberSession && await CopyAsync(session, store, fetcher, cancel).ConfigureAwait(false);
-            await Task.Delay(all ? Pace : PaceAfterFailure, cancel).ConfigureAwait(false);
+            var all = session is MemberSession && await CopyAsync(session, store, fetcher, cancel);
+            await Task.Delay(all ? Pace : PaceAfterFailure, cancel);
         }
     }
 
@@ -51,7 +51,7 @@ internal static class ArtifactMirror
         {
             try
             {
-                await fetcher.FetchAsync(artifact, () => { }, cancel).ConfigureAwait(false);
+                await fetcher.FetchAsync(artifact, () => { }, cancel);
             }
             catch (ArtifactException failure)
             {

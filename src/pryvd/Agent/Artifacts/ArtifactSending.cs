@@ -33,7 +33,7 @@ internal sealed class ArtifactSending(ArtifactStore store)
             }
 
             await using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete, 1, FileOptions.Asynchronous);
-            await SendAsync(file, request.Offset, new PatientWriter<ArtifactPiece>(stream, Patience, context), context.CancellationToken).ConfigureAwait(false);
+            await SendAsync(file, request.Offset, new PatientWriter<ArtifactPiece>(stream, Patience, context), context.CancellationToken);
         }
         catch (FileNotFoundException)
         {
@@ -49,9 +49,9 @@ internal sealed class ArtifactSending(ArtifactStore store)
     {
         file.Seek(Math.Min(offset, file.Length), SeekOrigin.Begin);
         var buffer = new byte[PieceBytes];
-        for (int read; (read = await file.ReadAsync(buffer, cancel).ConfigureAwait(false)) > 0;)
+        for (int read; (read = await file.ReadAsync(buffer, cancel)) > 0;)
         {
-            await writer.WriteAsync(new ArtifactPiece { Size = file.Length, Data = ByteString.CopyFrom(buffer, 0, read) }, "").ConfigureAwait(false);
+            await writer.WriteAsync(new ArtifactPiece { Size = file.Length, Data = ByteString.CopyFrom(buffer, 0, read) }, "");
         }
     }
 }

@@ -24,7 +24,7 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
     public override async Task<PutArtifactReply> PutArtifact(IAsyncStreamReader<PutArtifactRequest> requestStream, ServerCallContext context)
     {
         var cancel = context.CancellationToken;
-        if (!await requestStream.MoveNext(cancel).ConfigureAwait(false))
+        if (!await requestStream.MoveNext(cancel))
         {
             throw Errors.Invalid("The request is empty; its first message must have the SHA-256 and the size of the artifact.");
         }
@@ -48,8 +48,8 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
             {
                 intake.Write(requestStream.Current.Data.Span);
             }
-            while (await requestStream.MoveNext(cancel).ConfigureAwait(false));
-            await intake.FinishAsync(cancel).ConfigureAwait(false);
+            while (await requestStream.MoveNext(cancel));
+            await intake.FinishAsync(cancel);
             return new PutArtifactReply();
         }
         catch (ArtifactException failure)
@@ -62,7 +62,7 @@ internal sealed class ArtifactService(ArtifactStore store, ImageExport images) :
     {
         try
         {
-            return await images.TakeAsync(request.Name, request.Pull, context.CancellationToken).ConfigureAwait(false);
+            return await images.TakeAsync(request.Name, request.Pull, context.CancellationToken);
         }
         catch (Exception failure) when (failure is ArtifactException or GuardException or IOException)
         {

@@ -101,7 +101,7 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
         {
             await WithSpaceAsync(() => write(part));
             await using var file = File.Open(part, FileMode.Open, FileAccess.ReadWrite);
-            var sha256 = Convert.ToHexStringLower(await SHA256.HashDataAsync(file).ConfigureAwait(false));
+            var sha256 = Convert.ToHexStringLower(await SHA256.HashDataAsync(file));
             DurableFile.Flush(file.SafeFileHandle, part);
             lock (_gate)
             {
@@ -161,7 +161,7 @@ public sealed class ArtifactStore(string folder, long limitBytes, Func<string, b
         var path = PathOf(sha256);
         await using (var file = File.OpenRead(path))
         {
-            if (Convert.ToHexStringLower(await SHA256.HashDataAsync(file, cancel).ConfigureAwait(false)) == sha256)
+            if (Convert.ToHexStringLower(await SHA256.HashDataAsync(file, cancel)) == sha256)
             {
                 return true;
             }

@@ -21,7 +21,7 @@ internal sealed class FormerArtifacts(NodeHost host, ArtifactStore store)
         {
             try
             {
-                await fetcher.FetchAsync(artifact, () => { }, cancel).ConfigureAwait(false);
+                await fetcher.FetchAsync(artifact, () => { }, cancel);
             }
             catch (ArtifactException failure)
             {

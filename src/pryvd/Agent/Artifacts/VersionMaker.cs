@@ -32,9 +32,9 @@ internal sealed class VersionMaker(AgentSelf self, ArtifactFetcher fetcher, Unpa
         try
         {
             var folder = self.Paths.Version(key);
-            if (!Folders.Begin(key) || (spec.Image is not null && !await Task.Run(() => images!.Has(folder), cancel).ConfigureAwait(false)))
+            if (!Folders.Begin(key) || (spec.Image is not null && !await Task.Run(() => images!.Has(folder), cancel)))
             {
-                await MakeAsync(key, spec, configuration, folder, staged, cancel).ConfigureAwait(false);
+                await MakeAsync(key, spec, configuration, folder, staged, cancel);
             }
         }
         finally
@@ -63,7 +63,7 @@ internal sealed class VersionMaker(AgentSelf self, ArtifactFetcher fetcher, Unpa
                 await Task.Run(() => Tidy(stayOf), cancel);
             }
 
-            var artifact = spec.Artifact is { } reference ? await fetcher.FetchAsync(reference, () => staged(VersionStage.Fetching), cancel).ConfigureAwait(false) : null;
+            var artifact = spec.Artifact is { } reference ? await fetcher.FetchAsync(reference, () => staged(VersionStage.Fetching), cancel) : null;
             if (spec.Image is not null)
             {
                 staged(VersionStage.Preparing);
@@ -73,7 +73,7 @@ internal sealed class VersionMaker(AgentSelf self, ArtifactFetcher fetcher, Unpa
             if (spec.Prepare.Count > 0)
             {
                 staged(VersionStage.Preparing);
-                await PrepareAsync(key, spec, configuration, folder, cancel).ConfigureAwait(false);
+                await PrepareAsync(key, spec, configuration, folder, cancel);
             }
 
             RequireProgram(key, spec, configuration, folder);
@@ -171,7 +171,7 @@ internal sealed class VersionMaker(AgentSelf self, ArtifactFetcher fetcher, Unpa
             var step = spec.Prepare[number - 1];
             var output = $"{self.Paths.Logs}/{key.Component}/prepare-{key.Version}-{number}.log";
             var command = step.Command.Select(word => StartOrders.Replace(word, environment, configuration.Values));
-            if (await RunAsync(step with { Command = [.. command] }, environment, folder, spec.User, output, cancel).ConfigureAwait(false) is { } problem)
+            if (await RunAsync(step with { Command = [.. command] }, environment, folder, spec.User, output, cancel) is { } problem)
             {
                 throw new ArtifactException($"Prepare step {number} of {spec.Prepare.Count} ({step.Command[0]}) {Wording.Of(spec, environment, configuration).Of(problem)}. Its output is in {output} on this node.");
             }
@@ -188,7 +188,7 @@ internal sealed class VersionMaker(AgentSelf self, ArtifactFetcher fetcher, Unpa
             var outcome = await new BoundedCommand(command, environment, folder)
             {
                 Driver = driver, User = user, Timeout = TimeSpan.FromMilliseconds(step.TimeoutMs), OutputFile = output, MaxOutput = MaxPrepareOutput,
-            }.RunAsync(cancel).ConfigureAwait(false);
+            }.RunAsync(cancel);
             return outcome.ExitCode switch
             {
                 null => $"did not finish within {step.TimeoutMs} ms and was killed",

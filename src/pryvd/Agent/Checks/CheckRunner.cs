@@ -59,7 +59,7 @@ internal sealed class CheckRunner(
         {
             if (_watched.TryRemove(key, out var watched))
             {
-                await watched.EndAsync().ConfigureAwait(false);
+                await watched.EndAsync();
             }
         }
     }
@@ -80,8 +80,8 @@ internal sealed class CheckRunner(
 
         public async Task EndAsync()
         {
-            await _stop.CancelAsync().ConfigureAwait(false);
-            await _running.ConfigureAwait(false);
+            await _stop.CancelAsync();
+            await _running;
             _stop.Dispose();
             _gate.Dispose();
         }
@@ -93,10 +93,10 @@ internal sealed class CheckRunner(
             {
                 while (!_stop.IsCancellationRequested)
                 {
-                    await LookAsync(number).ConfigureAwait(false);
+                    await LookAsync(number);
                     var eager = check.Kind == CheckKind.Command && target.Inside is not null ? EagerInsideMs : EagerMs;
                     var pause = _results[number].Tally.IsHealthy is null ? Math.Min(eager, check.IntervalMs) : check.IntervalMs;
-                    await Task.Delay(pause, _stop.Token).ConfigureAwait(false);
+                    await Task.Delay(pause, _stop.Token);
                 }
             }
             catch (OperationCanceledException) when (_stop.IsCancellationRequested)
@@ -110,20 +110,20 @@ internal sealed class CheckRunner(
             try
             {
                 var began = runner.BootMs();
-                var problem = await Probes.LookAsync(checks[number], target, _stop.Token).ConfigureAwait(false) ?? await StrangerAsync(number).ConfigureAwait(false);
-                if (problem is not null && await WasHeldSinceAsync(began).ConfigureAwait(false))
+                var problem = await Probes.LookAsync(checks[number], target, _stop.Token) ?? await StrangerAsync(number);
+                if (problem is not null && await WasHeldSinceAsync(began))
                 {
                     return;
                 }
 
                 runner.Counts?.Checked(run.Instance.Component, problem is null);
-                await TakeAsync(number, problem, _results[number].Tally.With(problem is null, runner.IsStarting(run, checks[number]), checks[number])).ConfigureAwait(false);
+                await TakeAsync(number, problem, _results[number].Tally.With(problem is null, runner.IsStarting(run, checks[number]), checks[number]));
             }
             catch (DriverException silence) when (silence.IsEngineSilent)
             {
                 // The health status is left unchanged: the instance may be serving normally while its container engine is
                 // unreachable.
-                await TakeAsync(number, silence.Message, _results[number].Tally).ConfigureAwait(false);
+                await TakeAsync(number, silence.Message, _results[number].Tally);
             }
         }
 
@@ -135,7 +135,7 @@ internal sealed class CheckRunner(
         {
             try
             {
-                return target.Driver is { } driver && (await driver.ListAsync(_stop.Token).ConfigureAwait(false)).Any(known => known.Instance == run.Instance && known.Run == run.Run && known.HeldUntilBootMs >= bootMs);
+                return target.Driver is { } driver && (await driver.ListAsync(_stop.Token)).Any(known => known.Instance == run.Instance && known.Run == run.Run && known.HeldUntilBootMs >= bootMs);
             }
             catch (DriverException)
             {
@@ -155,7 +155,7 @@ internal sealed class CheckRunner(
 
             try
             {
-                return await driver.StrangerAtAsync(run.Instance, run.Run, port, _stop.Token).ConfigureAwait(false) is { } stranger
+                return await driver.StrangerAtAsync(run.Instance, run.Run, port, _stop.Token) is { } stranger
                     ? $"port {port} belongs to {stranger}, which was there before this instance"
                     : null;
             }
@@ -168,19 +168,19 @@ internal sealed class CheckRunner(
 
         private async Task TakeAsync(int number, string? problem, CheckTally tally)
         {
-            await _gate.WaitAsync(_stop.Token).ConfigureAwait(false);
+            await _gate.WaitAsync(_stop.Token);
             try
             {
                 _results[number] = (tally, problem is null ? "" : $"check {checks[number].Name}: {problem}");
                 if (Verdict() is { } verdict && verdict != _said)
                 {
                     _said = verdict;
-                    await runner.SayAsync(run, verdict, verdict ? "" : Why()).ConfigureAwait(false);
+                    await runner.SayAsync(run, verdict, verdict ? "" : Why());
                 }
                 else if (_said is null && Problems() is { Length: > 0 } problems && problems != _problem && MayTell() && runner.Fails is { } tell)
                 {
                     (_problem, _told, _toldAt) = (problems, _told + 1, runner.BootMs());
-                    await tell(new AgentEvent.CheckFails(run.Instance, run.Run, _problem)).ConfigureAwait(false);
+                    await tell(new AgentEvent.CheckFails(run.Instance, run.Run, _problem));
                 }
             }
             finally

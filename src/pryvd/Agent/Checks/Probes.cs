@@ -91,10 +91,10 @@ internal static class Probes
         {
             return check.Kind switch
             {
-                CheckKind.Tcp => await TcpAsync(check, target, limit.Token).ConfigureAwait(false),
-                CheckKind.Http or CheckKind.Https => await HttpAsync(check, target, limit.Token).ConfigureAwait(false),
-                CheckKind.Grpc => await GrpcAsync(check, target, limit.Token).ConfigureAwait(false),
-                CheckKind.Command => await CommandAsync(check, target, cancel).ConfigureAwait(false),
+                CheckKind.Tcp => await TcpAsync(check, target, limit.Token),
+                CheckKind.Http or CheckKind.Https => await HttpAsync(check, target, limit.Token),
+                CheckKind.Grpc => await GrpcAsync(check, target, limit.Token),
+                CheckKind.Command => await CommandAsync(check, target, cancel),
                 _ => null,
             };
         }
@@ -118,7 +118,7 @@ internal static class Probes
     private static async Task<string?> TcpAsync(CheckSpec check, ProbeTarget target, CancellationToken cancel)
     {
         using var client = new TcpClient();
-        await client.ConnectAsync(target.AddressOf(check.Port), Port(check, target), cancel).ConfigureAwait(false);
+        await client.ConnectAsync(target.AddressOf(check.Port), Port(check, target), cancel);
         return null;
     }
 
@@ -126,14 +126,14 @@ internal static class Probes
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, Base(check, target) + (check.Path.StartsWith('/') ? check.Path : "/" + check.Path));
         request.Headers.Host = check.Host;
-        using var reply = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel).ConfigureAwait(false);
+        using var reply = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel);
         return (int)reply.StatusCode is >= 200 and < 400 ? null : $"HTTP status {(int)reply.StatusCode}";
     }
 
     private static async Task<string?> GrpcAsync(CheckSpec check, ProbeTarget target, CancellationToken cancel)
     {
         using var channel = GrpcChannel.ForAddress(Base(check, target));
-        var reply = await new HealthService.HealthClient(channel).CheckAsync(new HealthCheckRequest { Service = check.Path }, cancellationToken: cancel).ResponseAsync.ConfigureAwait(false);
+        var reply = await new HealthService.HealthClient(channel).CheckAsync(new HealthCheckRequest { Service = check.Path }, cancellationToken: cancel).ResponseAsync;
         return reply.Status == HealthCheckResponse.Types.ServingStatus.Serving ? null : $"gRPC health is {reply.Status}";
     }
 
@@ -149,7 +149,7 @@ internal static class Probes
         {
             Driver = target.Driver, Inside = target.Inside, User = target.User, Timeout = TimeSpan.FromMilliseconds(check.TimeoutMs),
             MaxOutput = target.MayQuote ? MaxOutput : 0, KeepsErrors = true,
-        }.RunAsync(cancel).ConfigureAwait(false);
+        }.RunAsync(cancel);
         var said = outcome.ExitCode == 0 ? "" : Clip.To((outcome with { Output = target.Wording.Of(outcome.Output) }).LastLine, MostSaid);
         return outcome.ExitCode switch
         {

@@ -11,11 +11,11 @@ internal static class VersionCheck
     /// <returns>The error, or null if the verification passed.</returns>
     public static async Task<string?> RunAsync(CheckSpec check, ProbeTarget target, CancellationToken cancel)
     {
-        for (var tally = CheckTally.New; ; await Task.Delay(check.IntervalMs, cancel).ConfigureAwait(false))
+        for (var tally = CheckTally.New; ; await Task.Delay(check.IntervalMs, cancel))
         {
             try
             {
-                var problem = await Probes.LookAsync(check, target, cancel).ConfigureAwait(false);
+                var problem = await Probes.LookAsync(check, target, cancel);
                 tally = tally.With(problem is null, starting: false, check);
                 if (tally.IsHealthy is { } passed)
                 {

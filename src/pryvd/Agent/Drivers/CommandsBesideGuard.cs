@@ -38,7 +38,7 @@ internal sealed class CommandsBesideGuard
             }));
         try
         {
-            var code = await OnThread(command.Run).ConfigureAwait(false);
+            var code = await OnThread(command.Run);
             cancel.ThrowIfCancellationRequested();
             return new CommandEnd(code);
         }
@@ -69,7 +69,7 @@ internal sealed class CommandsBesideGuard
         {
             command.Finish();
             return 0;
-        }).ConfigureAwait(false);
+        });
         _doubtful.TryRemove(command, out _);
     }
 

@@ -9,7 +9,7 @@ internal sealed class DriverWhenNeeded(IDriver inner, string folder) : IDriver
 {
     private readonly TaskCompletionSource _needed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public async Task<IReadOnlyList<DriverInstance>> ListAsync(CancellationToken ct) => IsNeeded() ? await inner.ListAsync(ct).ConfigureAwait(false) : [];
+    public async Task<IReadOnlyList<DriverInstance>> ListAsync(CancellationToken ct) => IsNeeded() ? await inner.ListAsync(ct) : [];
 
     public Task<DriverInstance> StartAsync(StartOrder order, CancellationToken ct)
     {
@@ -35,11 +35,11 @@ internal sealed class DriverWhenNeeded(IDriver inner, string folder) : IDriver
             _needed.TrySetResult();
         }
 
-        return IsNeeded() ? await inner.RunAsync(order, ct).ConfigureAwait(false) : null;
+        return IsNeeded() ? await inner.RunAsync(order, ct) : null;
     }
 
     public async Task<HeldInstance?> HoldAsync(InstanceId instance, TimeSpan longest, CancellationToken ct) =>
-        IsNeeded() ? await inner.HoldAsync(instance, longest, ct).ConfigureAwait(false) : new HeldInstance(() => Task.FromResult(new HeldTime(TimeSpan.Zero, null)));
+        IsNeeded() ? await inner.HoldAsync(instance, longest, ct) : new HeldInstance(() => Task.FromResult(new HeldTime(TimeSpan.Zero, null)));
 
     public Task ForgetAsync(InstanceId instance, long run, CancellationToken ct) => inner.ForgetAsync(instance, run, ct);
 
@@ -47,10 +47,10 @@ internal sealed class DriverWhenNeeded(IDriver inner, string folder) : IDriver
     {
         if (!IsNeeded())
         {
-            await _needed.Task.WaitAsync(ct).ConfigureAwait(false);
+            await _needed.Task.WaitAsync(ct);
         }
 
-        await foreach (var ended in inner.WatchAsync(ct).ConfigureAwait(false))
+        await foreach (var ended in inner.WatchAsync(ct))
         {
             yield return ended;
         }

@@ -50,7 +50,7 @@ internal sealed class GuardConnection : IAsyncDisposable
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
-            await socket.ConnectAsync(new UnixDomainSocketEndPoint(path), ct).ConfigureAwait(false);
+            await socket.ConnectAsync(new UnixDomainSocketEndPoint(path), ct);
         }
         catch (SocketException)
         {
@@ -61,19 +61,19 @@ internal sealed class GuardConnection : IAsyncDisposable
         var connection = new GuardConnection(new NetworkStream(socket, ownsSocket: true));
         try
         {
-            var reply = await connection.CallAsync(new GuardRequest { Hello = new GuardHello { Version = GuardFrames.Version } }, ct).ConfigureAwait(false);
+            var reply = await connection.CallAsync(new GuardRequest { Hello = new GuardHello { Version = GuardFrames.Version } }, ct);
             (connection.Version, connection.Release) = (reply.Welcome.Version, reply.Welcome.Release);
             return connection;
         }
         catch (GuardLostException)
         {
             // The guard was exiting: a process accepts connections until it is gone.
-            await connection.DisposeAsync().ConfigureAwait(false);
+            await connection.DisposeAsync();
             return null;
         }
         catch
         {
-            await connection.DisposeAsync().ConfigureAwait(false);
+            await connection.DisposeAsync();
             throw;
         }
     }
@@ -90,10 +90,10 @@ internal sealed class GuardConnection : IAsyncDisposable
         patience.CancelAfter(CallPatience + lasts);
         try
         {
-            await _room.WaitAsync(patience.Token).ConfigureAwait(false);
+            await _room.WaitAsync(patience.Token);
             try
             {
-                return Accepted(await SendAsync(request, patience.Token).ConfigureAwait(false));
+                return Accepted(await SendAsync(request, patience.Token));
             }
             finally
             {
@@ -108,8 +108,8 @@ internal sealed class GuardConnection : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _stream.DisposeAsync().ConfigureAwait(false);
-        await _receiving.ConfigureAwait(false);
+        await _stream.DisposeAsync();
+        await _receiving;
     }
 
     private static GuardReply Accepted(GuardReply reply) =>
@@ -128,8 +128,8 @@ internal sealed class GuardConnection : IAsyncDisposable
         _calls[request.Id] = answer;
         try
         {
-            await WriteAsync(frame, ct).ConfigureAwait(false);
-            return IsLost ? throw new GuardLostException() : await answer.Task.WaitAsync(ct).ConfigureAwait(false);
+            await WriteAsync(frame, ct);
+            return IsLost ? throw new GuardLostException() : await answer.Task.WaitAsync(ct);
         }
         finally
         {
@@ -140,10 +140,10 @@ internal sealed class GuardConnection : IAsyncDisposable
     // Must not be cancelled halfway: the next message would be read as a part of this one.
     private async Task WriteAsync(byte[] frame, CancellationToken ct)
     {
-        await _sending.WaitAsync(ct).ConfigureAwait(false);
+        await _sending.WaitAsync(ct);
         try
         {
-            await _stream.WriteAsync(frame, CancellationToken.None).AsTask().WaitAsync(ct).ConfigureAwait(false);
+            await _stream.WriteAsync(frame, CancellationToken.None).AsTask().WaitAsync(ct);
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
@@ -153,7 +153,7 @@ internal sealed class GuardConnection : IAsyncDisposable
         catch (OperationCanceledException)
         {
             _isLost = true;
-            await _stream.DisposeAsync().ConfigureAwait(false);
+            await _stream.DisposeAsync();
             throw;
         }
         finally
@@ -166,7 +166,7 @@ internal sealed class GuardConnection : IAsyncDisposable
     {
         try
         {
-            while (await ReadAsync().ConfigureAwait(false) is { } reply)
+            while (await ReadAsync() is { } reply)
             {
                 Take(reply);
             }
@@ -179,7 +179,7 @@ internal sealed class GuardConnection : IAsyncDisposable
         // Set before callers are notified, so that a retry opens a new connection.
         _isLost = true;
         _ends.Writer.Complete();
-        await _stream.DisposeAsync().ConfigureAwait(false);
+        await _stream.DisposeAsync();
         foreach (var call in _calls.Values)
         {
             call.TrySetException(new GuardLostException());
@@ -201,7 +201,7 @@ internal sealed class GuardConnection : IAsyncDisposable
     private async Task<GuardReply?> ReadAsync()
     {
         var header = new byte[GuardFrames.HeaderBytes];
-        if (await _stream.ReadAtLeastAsync(header, header.Length, throwOnEndOfStream: false).ConfigureAwait(false) < header.Length)
+        if (await _stream.ReadAtLeastAsync(header, header.Length, throwOnEndOfStream: false) < header.Length)
         {
             return null;
         }
@@ -213,7 +213,7 @@ internal sealed class GuardConnection : IAsyncDisposable
         }
 
         var body = new byte[length];
-        await _stream.ReadExactlyAsync(body).ConfigureAwait(false);
+        await _stream.ReadExactlyAsync(body);
         return GuardReply.Parser.ParseFrom(body);
     }
 }

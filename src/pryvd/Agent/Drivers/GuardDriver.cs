@@ -52,18 +52,18 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
 
     public async Task<IReadOnlyList<DriverInstance>> ListAsync(CancellationToken ct)
     {
-        var reply = await CallAsync(() => new GuardRequest { List = new GuardList() }, ct).ConfigureAwait(false);
+        var reply = await CallAsync(() => new GuardRequest { List = new GuardList() }, ct);
         return [.. reply.Runs.Runs.Select(GuardMessages.InstanceOf)];
     }
 
     public async Task<DriverInstance> StartAsync(StartOrder order, CancellationToken ct)
     {
-        if ((order.Instance.Part.Length > 0 || order.Capabilities.Count > 0 || order.Container is { Settings.Count: > 0 }) && (await ConnectionAsync(ct).ConfigureAwait(false)).Version < GuardFrames.WithParts)
+        if ((order.Instance.Part.Length > 0 || order.Capabilities.Count > 0 || order.Container is { Settings.Count: > 0 }) && (await ConnectionAsync(ct)).Version < GuardFrames.WithParts)
         {
             throw new DriverException("The guard of this node is older than its daemon and does not support instances with parts or capabilities, or containers with custom settings. Restart pryvd-guard when its leased instances may stop, or the node: 'pryvd node roll --reboot'.");
         }
 
-        if (NewIn(order) is { } lacking && (await ConnectionAsync(ct).ConfigureAwait(false)).Version < GuardFrames.WithOwnSettings)
+        if (NewIn(order) is { } lacking && (await ConnectionAsync(ct)).Version < GuardFrames.WithOwnSettings)
         {
             throw new DriverException($"The guard of this node is older than its daemon and {lacking}. Restart pryvd-guard when its leased instances may stop, or the node: 'pryvd node roll --reboot'.");
         }
@@ -74,7 +74,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
             throw new DriverException($"The unit setting {broken.Split('=')[0]} must fit on one line, but it uses a variable whose value has several lines or ends with a backslash. Correct the variable, or put its value in a file under 'files'.");
         }
 
-        var reply = await CallAsync(() => GuardMessages.RequestOf(order), ct).ConfigureAwait(false);
+        var reply = await CallAsync(() => GuardMessages.RequestOf(order), ct);
         return GuardMessages.InstanceOf(reply.Run);
     }
 
@@ -105,19 +105,19 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
 
     public async Task<string?> StrangerAtAsync(InstanceId instance, long run, int port, CancellationToken ct)
     {
-        if ((await ConnectionAsync(ct).ConfigureAwait(false)).Version < GuardFrames.WithCommands)
+        if ((await ConnectionAsync(ct)).Version < GuardFrames.WithCommands)
         {
             return null;
         }
 
         var request = () => new GuardRequest { Port = new GuardPort { Component = instance.Component, Ordinal = instance.Number, Part = instance.Part, Run = run, Port = port } };
-        var stranger = (await CallAsync(request, ct).ConfigureAwait(false)).Stranger;
+        var stranger = (await CallAsync(request, ct)).Stranger;
         return stranger.Pid == 0 ? null : $"{stranger.Program} (pid {stranger.Pid})";
     }
 
     public async Task<CommandEnd?> RunAsync(CommandOrder order, CancellationToken ct)
     {
-        var connection = await CommandsAsync(ct).ConfigureAwait(false);
+        var connection = await CommandsAsync(ct);
         if (connection.Version < GuardFrames.WithCommands && order.Inside is null)
         {
             return null;
@@ -130,7 +130,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
 
         if (connection.Version < (order.Begun is null ? GuardFrames.WithConfinement : GuardFrames.WithTerminals) && order.Inside is not null)
         {
-            return await _beside.RunAsync(order, await ContainerOfAsync(order.Inside.Value, ct).ConfigureAwait(false), ct).ConfigureAwait(false);
+            return await _beside.RunAsync(order, await ContainerOfAsync(order.Inside.Value, ct), ct);
         }
 
         if (connection.Version < GuardFrames.WithInput && order.Input is not null)
@@ -144,12 +144,12 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
             (columns, rows) => TellAsync(connection, new GuardRequest { Resize = new GuardResize { Id = request.Id, Size = new GuardSize { Columns = columns, Rows = rows } } })));
         try
         {
-            var reply = await connection.CallAsync(request, TimeSpan.FromMilliseconds(order.TimeoutMs), ct).ConfigureAwait(false);
+            var reply = await connection.CallAsync(request, TimeSpan.FromMilliseconds(order.TimeoutMs), ct);
             return new CommandEnd(reply.CommandEnded.HasExitCode ? reply.CommandEnded.ExitCode : null);
         }
         catch (OperationCanceledException)
         {
-            await CancelAsync(connection, request.Id).ConfigureAwait(false);
+            await CancelAsync(connection, request.Id);
             throw;
         }
         catch (GuardLostException e)
@@ -176,7 +176,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
 
     private async Task<HeldInstance?> HoldOnceAsync(InstanceId instance, TimeSpan longest, CancellationToken ct)
     {
-        var connection = await ConnectionAsync(ct).ConfigureAwait(false);
+        var connection = await ConnectionAsync(ct);
         if (connection.Version < GuardFrames.WithHolding)
         {
             return null;
@@ -185,12 +185,12 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         var request = new GuardRequest { Hold = new GuardHold { Component = instance.Component, Ordinal = instance.Number, LongestMs = (int)longest.TotalMilliseconds } };
         try
         {
-            await connection.CallAsync(request, longest, ct).ConfigureAwait(false);
+            await connection.CallAsync(request, longest, ct);
             return new HeldInstance(() => LetGoAsync(connection, request.Id));
         }
         catch (OperationCanceledException)
         {
-            await LetGoAsync(connection, request.Id).ConfigureAwait(false);
+            await LetGoAsync(connection, request.Id);
             throw;
         }
         catch (GuardLostException e)
@@ -205,9 +205,9 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     public async IAsyncEnumerable<DriverInstance> WatchAsync([EnumeratorCancellation] CancellationToken ct)
     {
         // Each watcher has its own connection, so that it receives every exit.
-        await using var connection = await OpenAsync(ct).ConfigureAwait(false);
-        await WatchOn(connection, ct).ConfigureAwait(false);
-        await foreach (var ended in connection.Ends.ReadAllAsync(ct).ConfigureAwait(false))
+        await using var connection = await OpenAsync(ct);
+        await WatchOn(connection, ct);
+        await foreach (var ended in connection.Ends.ReadAllAsync(ct))
         {
             yield return GuardMessages.InstanceOf(ended);
         }
@@ -218,7 +218,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     {
         foreach (var connection in new[] { _connection, _commands }.OfType<GuardConnection>())
         {
-            await connection.DisposeAsync().ConfigureAwait(false);
+            await connection.DisposeAsync();
         }
 
         _opening.Dispose();
@@ -232,7 +232,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
         : null;
 
     private async Task<GuardRun> ContainerOfAsync((InstanceId Instance, long Run) inside, CancellationToken ct) =>
-        (await CallAsync(() => new GuardRequest { List = new GuardList() }, ct).ConfigureAwait(false)).Runs.Runs
+        (await CallAsync(() => new GuardRequest { List = new GuardList() }, ct)).Runs.Runs
             .FirstOrDefault(run => run is { Container.Length: > 0, Pid: > 0, End: null } && run.Run == inside.Run && GuardMessages.IdOf(run) == inside.Instance)
         ?? throw new DriverException($"{inside.Instance} does not run in a container now.");
 
@@ -246,7 +246,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     {
         try
         {
-            await connection.CallAsync(new GuardRequest { Watch = new GuardWatch() }, ct).ConfigureAwait(false);
+            await connection.CallAsync(new GuardRequest { Watch = new GuardWatch() }, ct);
         }
         catch (GuardLostException)
         {
@@ -259,11 +259,11 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     {
         try
         {
-            return await CallOnceAsync(request(), ct).ConfigureAwait(false);
+            return await CallOnceAsync(request(), ct);
         }
         catch (GuardLostException)
         {
-            return await CallAgainAsync(request(), ct).ConfigureAwait(false);
+            return await CallAgainAsync(request(), ct);
         }
     }
 
@@ -271,7 +271,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     {
         try
         {
-            return await CallOnceAsync(request, ct).ConfigureAwait(false);
+            return await CallOnceAsync(request, ct);
         }
         catch (GuardLostException e)
         {
@@ -280,17 +280,17 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     }
 
     private async Task<GuardReply> CallOnceAsync(GuardRequest request, CancellationToken ct) =>
-        await (await ConnectionAsync(ct).ConfigureAwait(false)).CallAsync(request, ct).ConfigureAwait(false);
+        await (await ConnectionAsync(ct)).CallAsync(request, ct);
 
     private async Task<GuardConnection> ConnectionAsync(CancellationToken ct) =>
-        _connection is { IsLost: false } open ? open : await ReopenAsync(() => _connection, opened => _connection = opened, ct).ConfigureAwait(false);
+        _connection is { IsLost: false } open ? open : await ReopenAsync(() => _connection, opened => _connection = opened, ct);
 
     private async Task<GuardConnection> CommandsAsync(CancellationToken ct) =>
-        _commands is { IsLost: false } open ? open : await ReopenAsync(() => _commands, opened => _commands = opened, ct).ConfigureAwait(false);
+        _commands is { IsLost: false } open ? open : await ReopenAsync(() => _commands, opened => _commands = opened, ct);
 
     private async Task<GuardConnection> ReopenAsync(Func<GuardConnection?> known, Action<GuardConnection> keep, CancellationToken ct)
     {
-        await _opening.WaitAsync(ct).ConfigureAwait(false);
+        await _opening.WaitAsync(ct);
         try
         {
             if (known() is { IsLost: false } opened)
@@ -298,7 +298,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
                 return opened;
             }
 
-            var connection = await OpenOrStartAsync(ct).ConfigureAwait(false);
+            var connection = await OpenOrStartAsync(ct);
             _release = connection.Release;
             keep(connection);
             return connection;
@@ -313,7 +313,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     {
         try
         {
-            var held = (await connection.CallAsync(new GuardRequest { LetGo = new GuardLetGo { Id = request } }, CancellationToken.None).ConfigureAwait(false)).Held;
+            var held = (await connection.CallAsync(new GuardRequest { LetGo = new GuardLetGo { Id = request } }, CancellationToken.None)).Held;
             return new HeldTime(TimeSpan.FromMilliseconds(held.HeldMs), held.Broken.Length > 0 ? held.Broken : null);
         }
         catch (Exception failure) when (failure is GuardLostException or DriverException)
@@ -328,7 +328,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     {
         try
         {
-            await connection.CallAsync(word, CancellationToken.None).ConfigureAwait(false);
+            await connection.CallAsync(word, CancellationToken.None);
         }
         catch (Exception failure) when (failure is GuardLostException or DriverException)
         {
@@ -339,10 +339,10 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     // Two watchers and a caller may connect at the same time. The lock ensures that only one starts the guard.
     private async Task<GuardConnection> OpenAsync(CancellationToken ct)
     {
-        await _opening.WaitAsync(ct).ConfigureAwait(false);
+        await _opening.WaitAsync(ct);
         try
         {
-            return await OpenOrStartAsync(ct).ConfigureAwait(false);
+            return await OpenOrStartAsync(ct);
         }
         finally
         {
@@ -355,7 +355,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     {
         for (var waited = TimeSpan.Zero; ; waited += SupervisorPace)
         {
-            if (await GuardConnection.TryOpenAsync(_folder.Address(), ct).ConfigureAwait(false) is { } found)
+            if (await GuardConnection.TryOpenAsync(_folder.Address(), ct) is { } found)
             {
                 return found;
             }
@@ -365,7 +365,7 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
                 return null;
             }
 
-            await Task.Delay(SupervisorPace, ct).ConfigureAwait(false);
+            await Task.Delay(SupervisorPace, ct);
         }
     }
 
@@ -373,13 +373,13 @@ public sealed class GuardDriver : IDriver, IAsyncDisposable
     {
         try
         {
-            if (await FindAsync(ct).ConfigureAwait(false) is { } found)
+            if (await FindAsync(ct) is { } found)
             {
                 return found;
             }
 
-            await _launcher.StartAsync(ct).ConfigureAwait(false);
-            return await GuardConnection.TryOpenAsync(_folder.Address(), ct).ConfigureAwait(false)
+            await _launcher.StartAsync(ct);
+            return await GuardConnection.TryOpenAsync(_folder.Address(), ct)
                 ?? throw new DriverException($"The guard was started but cannot be reached at {_folder.Address()}; {_folder.LogPath} may tell why.");
         }
         catch (ArgumentException e)

@@ -22,18 +22,18 @@ public static class GuardEnding
     {
         var folder = GuardFolder.In(dataDir);
         using var patience = new CancellationTokenSource(Patience);
-        if (await GuardConnection.TryOpenAsync(folder.Address(), patience.Token).ConfigureAwait(false) is not { } connection)
+        if (await GuardConnection.TryOpenAsync(folder.Address(), patience.Token) is not { } connection)
         {
             return null;
         }
 
-        await connection.DisposeAsync().ConfigureAwait(false);
+        await connection.DisposeAsync();
         try
         {
             await using var driver = new GuardDriver(dataDir);
-            await StopRunsAsync(driver, patience.Token).ConfigureAwait(false);
+            await StopRunsAsync(driver, patience.Token);
             using var kill = Process.Start(new ProcessStartInfo("kill", ["-TERM", folder.Holder()]) { RedirectStandardError = true })!;
-            await kill.WaitForExitAsync(patience.Token).ConfigureAwait(false);
+            await kill.WaitForExitAsync(patience.Token);
             return null;
         }
         catch (Exception failure) when (failure is DriverException or OperationCanceledException)
@@ -46,7 +46,7 @@ public static class GuardEnding
     {
         for (; ; )
         {
-            var runs = await driver.ListAsync(ct).ConfigureAwait(false);
+            var runs = await driver.ListAsync(ct);
             var alive = runs.Where(r => r.End is null).ToList();
             if (alive.Count == 0)
             {
@@ -55,10 +55,10 @@ public static class GuardEnding
 
             foreach (var run in alive)
             {
-                await driver.StopAsync(run.Instance, run.Run, Stop, ct).ConfigureAwait(false);
+                await driver.StopAsync(run.Instance, run.Run, Stop, ct);
             }
 
-            await Task.Delay(Pause, ct).ConfigureAwait(false);
+            await Task.Delay(Pause, ct);
         }
     }
 }

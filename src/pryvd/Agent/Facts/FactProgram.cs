@@ -29,7 +29,7 @@ internal static class FactProgram
                 return ("", "can be written by others and is not run; change that with chmod go-w");
             }
 
-            var outcome = await new BoundedCommand(command, Environment, "/") { Driver = driver, Timeout = timeout, MaxOutput = maxOutput }.RunAsync(cancel).ConfigureAwait(false);
+            var outcome = await new BoundedCommand(command, Environment, "/") { Driver = driver, Timeout = timeout, MaxOutput = maxOutput }.RunAsync(cancel);
             return (outcome.Output, outcome.ExitCode switch
             {
                 0 => null,

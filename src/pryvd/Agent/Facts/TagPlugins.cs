@@ -49,7 +49,7 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
 
         foreach (var plugin in plugins)
         {
-            if (await AskAsync(plugin, cancel).ConfigureAwait(false) is { } problem)
+            if (await AskAsync(plugin, cancel) is { } problem)
             {
                 Warn(plugin, $"The tag plugin {plugin} {problem}. Its last result stays in effect.");
             }
@@ -98,7 +98,7 @@ internal sealed partial class TagPlugins(string folder, Action<string> warn)
     /// <summary>Runs one plugin. Returns an error, or null.</summary>
     private async Task<string?> AskAsync(string plugin, CancellationToken cancel)
     {
-        var (output, problem) = await FactProgram.RunAsync(Driver, [plugin], Timeout, MaxOutput, cancel).ConfigureAwait(false);
+        var (output, problem) = await FactProgram.RunAsync(Driver, [plugin], Timeout, MaxOutput, cancel);
         if (problem is not null)
         {
             return problem;

@@ -59,10 +59,10 @@ internal sealed class Configuring(StateStore store, Func<AgentSelf> self, Opened
         {
             var began = Stopwatch.GetTimestamp();
             facts = new ClusterFacts(store.Read().State, self(), facts);
-            await RoundAsync(facts, stop).ConfigureAwait(false);
+            await RoundAsync(facts, stop);
             var pause = Stopwatch.GetElapsedTime(began) * Share;
-            await Task.Delay(pause < LongestPause ? pause : LongestPause, stop).ConfigureAwait(false);
-            await NewsAsync(facts, stop).ConfigureAwait(false);
+            await Task.Delay(pause < LongestPause ? pause : LongestPause, stop);
+            await NewsAsync(facts, stop);
         }
     }
 
@@ -81,7 +81,7 @@ internal sealed class Configuring(StateStore store, Func<AgentSelf> self, Opened
             }
 
             var reading = _readings[order.Instance] = new Reading(order, facts, secrets);
-            await tell(new AgentEvent.Configured(order.Instance, await reading.RunAsync(folder, stop).ConfigureAwait(false))).ConfigureAwait(false);
+            await tell(new AgentEvent.Configured(order.Instance, await reading.RunAsync(folder, stop)));
         }
 
         secrets.KeepOnly(_readings.Values.SelectMany(reading => reading.Secrets).ToHashSet());
@@ -94,19 +94,19 @@ internal sealed class Configuring(StateStore store, Func<AgentSelf> self, Opened
         var ordered = _ordered.Reader.ReadAsync(woken.Token).AsTask();
         var retry = _readings.Values.Any(reading => reading.MayRetry) ? Task.Delay(RetryPace, woken.Token) : Task.Delay(Timeout.Infinite, woken.Token);
         var changed = _orders.IsEmpty ? Task.Delay(Timeout.Infinite, woken.Token) : ChangedAsync(last, woken.Token);
-        var first = await Task.WhenAny(ordered, retry, changed).ConfigureAwait(false);
-        await woken.CancelAsync().ConfigureAwait(false);
+        var first = await Task.WhenAny(ordered, retry, changed);
+        await woken.CancelAsync();
         stop.ThrowIfCancellationRequested();
-        await first.ConfigureAwait(false);
+        await first;
     }
 
     private async Task ChangedAsync(ClusterFacts last, CancellationToken cancel)
     {
         for (var view = store.Read(); last.IsOf(view.State); view = store.Read())
         {
-            await store.WaitAppliedAsync(view.Position.Index.Next(), cancel).ConfigureAwait(false);
+            await store.WaitAppliedAsync(view.Position.Index.Next(), cancel);
         }
 
-        await Task.Delay(Gather, cancel).ConfigureAwait(false);
+        await Task.Delay(Gather, cancel);
     }
 }

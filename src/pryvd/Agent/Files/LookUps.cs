@@ -33,11 +33,11 @@ internal abstract class LookUp : FluidValue
 internal sealed class VariableLookUp(string path, Func<string, ValueTask<string?>> find, Func<string, Exception> missing) : LookUp
 {
     public override async ValueTask<FluidValue> GetValueAsync(string name, TemplateContext context) =>
-        await find(path + name).ConfigureAwait(false) is { } json ? FactValues.OfJson(json) : new VariableLookUp($"{path}{name}.", find, missing);
+        await find(path + name) is { } json ? FactValues.OfJson(json) : new VariableLookUp($"{path}{name}.", find, missing);
 
     /// <summary>Implements <c>var contains "smtp.host"</c>, which tests whether the variable is set.</summary>
     public override async ValueTask<bool> ContainsAsync(FluidValue value, TemplateContext context) =>
-        await find(path + value.ToStringValue(context)).ConfigureAwait(false) is not null;
+        await find(path + value.ToStringValue(context)) is not null;
 
     public override ValueTask WriteToAsync(IFluidOutput output, System.Text.Encodings.Web.TextEncoder encoder, TemplateContext context) => throw Misused();
 

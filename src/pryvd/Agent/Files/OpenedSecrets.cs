@@ -37,7 +37,7 @@ internal sealed class OpenedSecrets(Func<IReadOnlyList<ExtraVar>, CancellationTo
 
         try
         {
-            var json = (await open([item], cancel).ConfigureAwait(false))[0];
+            var json = (await open([item], cancel))[0];
             _opened[item.Name] = (item.Sealed, json, known.Json);
             return json;
         }

@@ -63,7 +63,7 @@ internal sealed class Reading(Assignment order, ClusterFacts facts, OpenedSecret
     /// <summary>Loads the configuration and updates the rendered files.</summary>
     public async Task<Configuration> RunAsync(FileFolder folder, CancellationToken cancel)
     {
-        var (values, problem) = await ValuesAsync(cancel).ConfigureAwait(false);
+        var (values, problem) = await ValuesAsync(cancel);
         var note = "";
         var (errorCode, warningCode) = (StatusNote.None, StatusNote.None);
         var contents = new List<(FileSpec File, string Content)>();
@@ -71,7 +71,7 @@ internal sealed class Reading(Assignment order, ClusterFacts facts, OpenedSecret
         {
             try
             {
-                var content = await RenderAsync(file, cancel).ConfigureAwait(false);
+                var content = await RenderAsync(file, cancel);
                 folder.Put(order, file, content);
                 contents.Add((file, content));
             }
@@ -119,7 +119,7 @@ internal sealed class Reading(Assignment order, ClusterFacts facts, OpenedSecret
         {
             try
             {
-                values[ClusterVariables.Prefix + key] = await ValueAsync(key, cancel).ConfigureAwait(false);
+                values[ClusterVariables.Prefix + key] = await ValueAsync(key, cancel);
             }
             catch (ConfigurationException failure)
             {
@@ -164,7 +164,7 @@ internal sealed class Reading(Assignment order, ClusterFacts facts, OpenedSecret
 
     private async Task<string> ValueAsync(string key, CancellationToken cancel)
     {
-        var text = ExtraVar.Bare(await FindAsync(key, cancel).ConfigureAwait(false) ?? throw Unset(key));
+        var text = ExtraVar.Bare(await FindAsync(key, cancel) ?? throw Unset(key));
         return !text.Contains('\0') ? text : throw new ConfigurationException($"variable {key} has a NUL character, which is not allowed in arguments or environment variables");
     }
 
@@ -178,7 +178,7 @@ internal sealed class Reading(Assignment order, ClusterFacts facts, OpenedSecret
         var item = _variables[key] = facts.Variable(order.Instance.Component, key);
         try
         {
-            return item is { IsSecret: true } ? await secrets.OpenAsync(item, cancel).ConfigureAwait(false) : item?.Json;
+            return item is { IsSecret: true } ? await secrets.OpenAsync(item, cancel) : item?.Json;
         }
         catch (RpcException failure)
         {

@@ -50,7 +50,7 @@ internal static partial class Rendering
                 context.SetValue(name, value);
             }
 
-            var text = await Parsed.GetValue(template, Template.Parse).RenderAsync(context).ConfigureAwait(false);
+            var text = await Parsed.GetValue(template, Template.Parse).RenderAsync(context);
             _hasRendered = true;
             return text;
         }

@@ -27,13 +27,13 @@ internal static class Telling
         var problems = new List<string>();
         foreach (var signal in tell.Changed.Where(file => file.OnChange == FileChange.Signal).Select(file => file.Signal).Distinct())
         {
-            problems.Add(await SignalAsync(tell.Run, signal, driver, cancel).ConfigureAwait(false));
+            problems.Add(await SignalAsync(tell.Run, signal, driver, cancel));
         }
 
         foreach (var command in tell.Changed.Where(file => file.OnChange == FileChange.Command).Select(file => file.Command).DistinctBy(command => string.Join('\0', command)))
         {
             var run = new CheckSpec("on_change", CheckKind.Command, "", "", command, CommandMs, CommandMs, 1, 1, 0);
-            problems.Add(await RunAsync(run, target, cancel).ConfigureAwait(false) is { } problem ? $"'{command[0]}' failed after a change of its files: {problem}" : "");
+            problems.Add(await RunAsync(run, target, cancel) is { } problem ? $"'{command[0]}' failed after a change of its files: {problem}" : "");
         }
 
         return problems.FirstOrDefault(problem => problem.Length > 0) ?? "";
@@ -43,7 +43,7 @@ internal static class Telling
     {
         try
         {
-            return await Probes.LookAsync(command, target, cancel).ConfigureAwait(false);
+            return await Probes.LookAsync(command, target, cancel);
         }
         catch (DriverException silence)
         {
@@ -56,8 +56,8 @@ internal static class Telling
     {
         try
         {
-            var found = (await driver.ListAsync(cancel).ConfigureAwait(false)).FirstOrDefault(item => item.Instance == run.Instance && item.Run == run.Run && item.End is null);
-            await AwaitHandlerAsync(found?.Pid ?? 0, PosixSignals.NumberOf(signal), cancel).ConfigureAwait(false);
+            var found = (await driver.ListAsync(cancel)).FirstOrDefault(item => item.Instance == run.Instance && item.Run == run.Run && item.End is null);
+            await AwaitHandlerAsync(found?.Pid ?? 0, PosixSignals.NumberOf(signal), cancel);
             if (found is null || (found.Pid > 0 && Sys.Kill(found.Pid, PosixSignals.NumberOf(signal)) == 0))
             {
                 return "";
@@ -75,7 +75,7 @@ internal static class Telling
     {
         for (var waited = TimeSpan.Zero; waited < HandlerPatience && ProcessTable.EndsBy(pid, signal); waited += HandlerPace)
         {
-            await Task.Delay(HandlerPace, cancel).ConfigureAwait(false);
+            await Task.Delay(HandlerPace, cancel);
         }
     }
 }

@@ -33,11 +33,11 @@ internal sealed class ImageExport(NodeHost host, LeaderCalls leader, ArtifactSto
     {
         RequireName(name);
         var engine = _images.Engine;
-        var login = await _logins.OfAsync(name, cancel).ConfigureAwait(false);
-        var (image, kept) = await Task.Run(() => Find(engine, name, login, isPulled), cancel).ConfigureAwait(false);
+        var login = await _logins.OfAsync(name, cancel);
+        var (image, kept) = await Task.Run(() => Find(engine, name, login, isPulled), cancel);
         var id = image.GetProperty("Id").GetString()!;
         _owned.Renew(id);
-        var (sha256, size) = Known(id) ?? await store.TakeAsync(part => Task.Run(() => Write(engine, id, part), cancel)).ConfigureAwait(false);
+        var (sha256, size) = Known(id) ?? await store.TakeAsync(part => Task.Run(() => Write(engine, id, part), cancel));
         return new ArtifactContent { Sha256 = sha256, Size = size, ImageId = id, StopSignal = ImageFacts.StopSignalOf(image.GetProperty("Config")), PresentId = PresentId(name, id), Kept = kept };
     }
 

@@ -29,7 +29,7 @@ internal sealed class RegistryLogins(NodeHost host, LeaderCalls leader)
         }
 
         var json = item.IsSecret
-            ? (await new SecretOpening(host, leader).OpenAsync([item], new Actor(session.NodeName, -1, 0), DateTime.UtcNow + Patience, cancel).ConfigureAwait(false))[0]
+            ? (await new SecretOpening(host, leader).OpenAsync([item], new Actor(session.NodeName, -1, 0), DateTime.UtcNow + Patience, cancel))[0]
             : item.Json;
         var words = JsonElement.Parse(json) is { ValueKind: JsonValueKind.String } text ? text.GetString()!.Split(':', 2) : [];
         return words.Length == 2

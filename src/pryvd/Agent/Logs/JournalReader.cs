@@ -48,15 +48,15 @@ internal sealed class JournalReader(string unit)
         try
         {
             var words = journalctl.StandardError.ReadToEndAsync(ct);
-            await foreach (var lines in LinesAsync(journalctl.StandardOutput.BaseStream, ct).ConfigureAwait(false))
+            await foreach (var lines in LinesAsync(journalctl.StandardOutput.BaseStream, ct))
             {
                 yield return lines;
             }
 
-            await journalctl.WaitForExitAsync(ct).ConfigureAwait(false);
+            await journalctl.WaitForExitAsync(ct);
             if (journalctl.ExitCode != 0)
             {
-                throw new DriverException($"The journal of {unit} cannot be read: {(await words.ConfigureAwait(false)).Trim()}");
+                throw new DriverException($"The journal of {unit} cannot be read: {(await words).Trim()}");
             }
         }
         finally
@@ -145,7 +145,7 @@ internal sealed class JournalReader(string unit)
         var buffer = new byte[BufferBytes];
         var cutter = new LineCutter(MostEntryBytes);
         JournalRun? run = null;
-        while (await entries.ReadAsync(buffer, ct).ConfigureAwait(false) is var length and > 0)
+        while (await entries.ReadAsync(buffer, ct) is var length and > 0)
         {
             var lines = new LogLines();
             cutter.Take(buffer.AsSpan(0, length), entry =>

@@ -55,7 +55,7 @@ internal sealed class LogReader(string folder, TimeProvider clock)
             }
             else if (follow)
             {
-                await Task.Delay(FollowPace, clock, ct).ConfigureAwait(false);
+                await Task.Delay(FollowPace, clock, ct);
             }
             else
             {

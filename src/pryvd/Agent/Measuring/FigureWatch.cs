@@ -35,21 +35,21 @@ internal sealed class FigureWatch(ClusterSession session, Func<CancellationToken
     public async Task RunAsync(Task ended)
     {
         var watching = WatchAsync(ended);
-        await Task.WhenAny(ended).ConfigureAwait(false);
-        await Task.WhenAny(watching, Task.Delay(EndPatience)).ConfigureAwait(false);
+        await Task.WhenAny(ended);
+        await Task.WhenAny(watching, Task.Delay(EndPatience));
     }
 
     private async Task WatchAsync(Task ended)
     {
-        await OnThreadAsync(Load).ConfigureAwait(false);
+        await OnThreadAsync(Load);
         for (var step = 1; !ended.IsCompleted; step++)
         {
-            var runs = await RunsAsync().ConfigureAwait(false);
-            await OnThreadAsync(() => Measure(runs)).ConfigureAwait(false);
-            await Task.WhenAny(ended, Task.Delay(UntilNext(), Clock)).ConfigureAwait(false);
+            var runs = await RunsAsync();
+            await OnThreadAsync(() => Measure(runs));
+            await Task.WhenAny(ended, Task.Delay(UntilNext(), Clock));
             if (step % StepsToSave == 0 || ended.IsCompleted)
             {
-                await OnThreadAsync(() => FigureFile.Save(_path, session.ClusterId, book)).ConfigureAwait(false);
+                await OnThreadAsync(() => FigureFile.Save(_path, session.ClusterId, book));
             }
         }
     }
@@ -71,7 +71,7 @@ internal sealed class FigureWatch(ClusterSession session, Func<CancellationToken
         using var patience = new CancellationTokenSource(GuardPatience);
         try
         {
-            var runs = await list(patience.Token).WaitAsync(patience.Token).ConfigureAwait(false);
+            var runs = await list(patience.Token).WaitAsync(patience.Token);
             return [.. runs.Where(run => run is { End: null, Pid: > 0 } && !JobWork.IsRun(run.Instance))];
         }
         catch (Exception failure) when (failure is DriverException or GuardLostException or OperationCanceledException)

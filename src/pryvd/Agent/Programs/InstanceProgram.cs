@@ -62,24 +62,24 @@ internal sealed class InstanceProgram(IDriver driver, IServerStreamWriter<Progra
         _terminal = size is not null && order.Inside is null ? PseudoTerminal.Open() : null;
         _terminal?.Resize(size!.Columns, size.Rows);
         var ready = (_terminal is { } own ? InTerminal(order, own) : Piped(order)) with { Begun = running => _running = running };
-        await using var hangingUp = over.Register(() => HangUp("")).ConfigureAwait(false);
+        await using var hangingUp = over.Register(() => HangUp(""));
         _ = FeedAsync(from);
         var showing = _terminal is null
             ? Task.WhenAll(DrainAsync(_output, data => new ProgramOutput { Data = data }), DrainAsync(_errors, data => new ProgramOutput { Errors = data }))
             : _terminal.ReadAsync(shown => SendAsync(new ProgramOutput { Data = UnsafeByteOperations.UnsafeWrap(shown) }).GetAwaiter().GetResult());
         try
         {
-            var end = await driver.RunAsync(ready, _kill.Token).ConfigureAwait(false) ?? throw new DriverException("The guard of this node is older than its daemon and cannot run interactive programs. Restart pryvd-guard when its leased instances may stop.");
-            await FinishAsync(showing).ConfigureAwait(false);
-            await EndAsync(end.ExitCode ?? KilledExitCode).ConfigureAwait(false);
+            var end = await driver.RunAsync(ready, _kill.Token) ?? throw new DriverException("The guard of this node is older than its daemon and cannot run interactive programs. Restart pryvd-guard when its leased instances may stop.");
+            await FinishAsync(showing);
+            await EndAsync(end.ExitCode ?? KilledExitCode);
         }
         catch (OperationCanceledException) when (_kill.IsCancellationRequested)
         {
-            await EndAsync(KilledExitCode).ConfigureAwait(false);
+            await EndAsync(KilledExitCode);
         }
         finally
         {
-            await _end.CancelAsync().ConfigureAwait(false);
+            await _end.CancelAsync();
         }
     }
 
@@ -133,12 +133,12 @@ internal sealed class InstanceProgram(IDriver driver, IServerStreamWriter<Progra
     {
         try
         {
-            while (await from.MoveNext(_end.Token).ConfigureAwait(false))
+            while (await from.MoveNext(_end.Token))
             {
-                await TakeAsync(from.Current).ConfigureAwait(false);
+                await TakeAsync(from.Current);
             }
 
-            await _input.DisposeAsync().ConfigureAwait(false);
+            await _input.DisposeAsync();
         }
         catch (Exception lost) when (lost is RpcException or IOException or OperationCanceledException or InvalidOperationException)
         {
@@ -154,19 +154,19 @@ internal sealed class InstanceProgram(IDriver driver, IServerStreamWriter<Progra
         switch (input.WhatCase)
         {
             case ProgramInput.WhatOneofCase.Data when _terminal is not null:
-                await _terminal.WriteAsync(input.Data.Memory, _end.Token).ConfigureAwait(false);
+                await _terminal.WriteAsync(input.Data.Memory, _end.Token);
                 break;
             case ProgramInput.WhatOneofCase.Data:
-                await WriteAsync(input.Data.Memory).ConfigureAwait(false);
+                await WriteAsync(input.Data.Memory);
                 break;
             case ProgramInput.WhatOneofCase.Size when _terminal is not null:
                 _terminal.Resize(input.Size.Columns, input.Size.Rows);
                 break;
             case ProgramInput.WhatOneofCase.Size:
-                await (_running?.ResizeAsync(input.Size.Columns, input.Size.Rows) ?? Task.CompletedTask).ConfigureAwait(false);
+                await (_running?.ResizeAsync(input.Size.Columns, input.Size.Rows) ?? Task.CompletedTask);
                 break;
             case ProgramInput.WhatOneofCase.End:
-                await _input.DisposeAsync().ConfigureAwait(false);
+                await _input.DisposeAsync();
                 break;
         }
     }
@@ -175,7 +175,7 @@ internal sealed class InstanceProgram(IDriver driver, IServerStreamWriter<Progra
     {
         try
         {
-            await _input.WriteAsync(data, _end.Token).ConfigureAwait(false);
+            await _input.WriteAsync(data, _end.Token);
         }
         catch (Exception closed) when (closed is IOException or ObjectDisposedException)
         {
@@ -186,9 +186,9 @@ internal sealed class InstanceProgram(IDriver driver, IServerStreamWriter<Progra
     private async Task DrainAsync(Stream from, Func<ByteString, ProgramOutput> piece)
     {
         var buffer = new byte[PieceBytes];
-        for (int read; (read = await from.ReadAsync(buffer).ConfigureAwait(false)) > 0;)
+        for (int read; (read = await from.ReadAsync(buffer)) > 0;)
         {
-            await SendAsync(piece(UnsafeByteOperations.UnsafeWrap(buffer.AsMemory(0, read)))).ConfigureAwait(false);
+            await SendAsync(piece(UnsafeByteOperations.UnsafeWrap(buffer.AsMemory(0, read))));
         }
     }
 
@@ -197,10 +197,10 @@ internal sealed class InstanceProgram(IDriver driver, IServerStreamWriter<Progra
     {
         Interlocked.Increment(ref _pieces);
         Interlocked.Increment(ref _sending);
-        await _turn.WaitAsync().ConfigureAwait(false);
+        await _turn.WaitAsync();
         try
         {
-            await (_isDeaf ? Task.CompletedTask : to.WriteAsync(piece)).ConfigureAwait(false);
+            await (_isDeaf ? Task.CompletedTask : to.WriteAsync(piece));
         }
         catch (Exception lost) when (lost is RpcException or IOException or OperationCanceledException or InvalidOperationException)
         {
@@ -223,16 +223,16 @@ internal sealed class InstanceProgram(IDriver driver, IServerStreamWriter<Progra
         for (var before = -1; !showing.IsCompleted && (_sending > 0 || (before != _pieces && !end.IsOver));)
         {
             before = _pieces;
-            await Task.WhenAny(showing, Task.Delay(Quiet)).ConfigureAwait(false);
+            await Task.WhenAny(showing, Task.Delay(Quiet));
         }
     }
 
     private async Task EndAsync(int exitCode)
     {
-        await _turn.WaitAsync().ConfigureAwait(false);
+        await _turn.WaitAsync();
         try
         {
-            await (_isDeaf ? Task.CompletedTask : to.WriteAsync(new ProgramOutput { End = new ProgramEnd { ExitCode = exitCode, Reason = _reason } })).ConfigureAwait(false);
+            await (_isDeaf ? Task.CompletedTask : to.WriteAsync(new ProgramOutput { End = new ProgramEnd { ExitCode = exitCode, Reason = _reason } }));
         }
         finally
         {

@@ -29,14 +29,14 @@ internal static class ProgramOrders
             throw Errors.Conflict($"{instance} is not on node {parts.Self.Name} any more; try again.");
         }
 
-        return order.Spec.Image is null ? await OnMachineAsync(parts, order, asked, cancel).ConfigureAwait(false) : await InContainerAsync(parts, order, asked, cancel).ConfigureAwait(false);
+        return order.Spec.Image is null ? await OnMachineAsync(parts, order, asked, cancel) : await InContainerAsync(parts, order, asked, cancel);
     }
 
     private static IReadOnlyList<string> CommandOf(ProgramOrder asked) => asked.Command.Count == 0 ? Shell : asked.Command;
 
     private static async Task<CommandOrder> InContainerAsync(AgentParts parts, Assignment order, ProgramOrder asked, CancellationToken cancel)
     {
-        var runs = await parts.Driver.ListAsync(cancel).ConfigureAwait(false);
+        var runs = await parts.Driver.ListAsync(cancel);
         var run = runs.LastOrDefault(run => run.Instance == order.Instance && run is { End: null, IsStarting: false, ProgramEnded: false })
             ?? throw Errors.Conflict($"{order.Instance} is not running, so it has no container to run a program in. 'pryvd component explain {order.Instance.Whole}' says why, and 'pryvd logs {order.Instance}' shows its last output.");
 
@@ -55,7 +55,7 @@ internal static class ProgramOrders
         var reading = new Reading(order, new ClusterFacts(state, parts.Self, null), parts.Secrets);
 
         // Variables without a value are omitted, because the operator may be here to investigate exactly that.
-        var (values, _) = await reading.ValuesAsync(cancel).ConfigureAwait(false);
+        var (values, _) = await reading.ValuesAsync(cancel);
         var configuration = Configuration.None with { Values = values, Secrets = reading.OpenSecrets(), Role = RoleFacts.Of(state, order) };
         var environment = StartOrders.EnvironmentOf(order, parts.Self, parts.Session.Epoch, configuration);
         var home = environment[InstanceVariables.Data];

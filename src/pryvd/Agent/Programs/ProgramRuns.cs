@@ -50,20 +50,20 @@ internal sealed class ProgramRuns
                     throw Errors.Conflict($"Job {job.Id} ({job.Kind}) is using the data of {instance.Whole}; follow it with 'pryvd job watch {job.Id}'.");
                 }
 
-                var order = await ProgramOrders.OfAsync(parts, instance, asked, over).ConfigureAwait(false);
+                var order = await ProgramOrders.OfAsync(parts, instance, asked, over);
                 watching = EndWithAsync(parts, instance.Whole, program, life.Token);
-                await program.RunAsync(order, asked.Terminal, from, over).ConfigureAwait(false);
+                await program.RunAsync(order, asked.Terminal, from, over);
             }
             finally
             {
                 _running.TryRemove(program, out _);
-                await life.CancelAsync().ConfigureAwait(false);
+                await life.CancelAsync();
                 await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
         catch (FileNotFoundException missing)
         {
-            await to.WriteAsync(new ProgramOutput { End = new ProgramEnd { ExitCode = MissingProgram, Reason = missing.Message } }).ConfigureAwait(false);
+            await to.WriteAsync(new ProgramOutput { End = new ProgramEnd { ExitCode = MissingProgram, Reason = missing.Message } });
         }
         catch (Exception failure) when (failure is DriverException or IOException)
         {
@@ -86,7 +86,7 @@ internal sealed class ProgramRuns
             var wasWanted = Here() is { Wanted: true };
             while (Here() is { } order && (order.Wanted || !wasWanted) && JobOf(parts, instance) is null)
             {
-                await Task.Delay(Pace, over).ConfigureAwait(false);
+                await Task.Delay(Pace, over);
             }
 
             if (Here() is null)

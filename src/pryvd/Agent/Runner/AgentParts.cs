@@ -91,7 +91,7 @@ internal sealed record AgentParts
         report.Restarts.Add(Restarts.Reports());
         report.Standbys.Add(Standbys.Reports());
         var reply = await Leader.CallAsync<AgentReportReply>(
-            ReportMethod, report, new Actor(Session.NodeName, -1, 0), DateTime.UtcNow + patience, cancel).ConfigureAwait(false);
+            ReportMethod, report, new Actor(Session.NodeName, -1, 0), DateTime.UtcNow + patience, cancel);
         if (reply.TimeMs > 0 && !Session.Leads)
         {
             Session.Time.Told(reply.TimeMs);

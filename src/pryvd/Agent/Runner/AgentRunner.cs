@@ -70,12 +70,12 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
             Keep("reading the positions of copies", () => new PositionReading(parts, AnswerAsync).RunAsync(_stop.Token)),
             Keep("prefetching artifacts", () => parts.Mirror(_stop.Token)),
             operations(_stop.Token),
-            hands.Fault.Task).ConfigureAwait(false);
+            hands.Fault.Task);
         var ended = _stop.IsCancellationRequested || parts.Session.Ended.IsCompleted;
-        await _stop.CancelAsync().ConfigureAwait(false);
+        await _stop.CancelAsync();
         if (!ended)
         {
-            await first.ConfigureAwait(false);
+            await first;
         }
     }
 
@@ -84,11 +84,11 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
     /// </summary>
     public async Task PrepareStopAsync(TimeSpan patience)
     {
-        await _inbox.Writer.WriteAsync(new AgentEvent.StopPlanned()).ConfigureAwait(false);
-        await Task.WhenAny(_stopAnswered.Task, parts.Session.Ended, Task.Delay(patience)).ConfigureAwait(false);
+        await _inbox.Writer.WriteAsync(new AgentEvent.StopPlanned());
+        await Task.WhenAny(_stopAnswered.Task, parts.Session.Ended, Task.Delay(patience));
         if (_hands is { } hands)
         {
-            await Task.WhenAny(hands.WhenDoneAsync(), Task.Delay(patience)).ConfigureAwait(false);
+            await Task.WhenAny(hands.WhenDoneAsync(), Task.Delay(patience));
         }
     }
 
@@ -99,13 +99,13 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
     /// <param name="takes">Receives the time that the shutdown may take.</param>
     public async Task EndMachineAsync(Action<TimeSpan> takes)
     {
-        await _inbox.Writer.WriteAsync(new AgentEvent.MachineEnds()).ConfigureAwait(false);
-        await Task.WhenAny(_endBegun.Task, parts.Session.Ended).ConfigureAwait(false);
+        await _inbox.Writer.WriteAsync(new AgentEvent.MachineEnds());
+        await Task.WhenAny(_endBegun.Task, parts.Session.Ended);
         if (_endBegun.Task.IsCompletedSuccessfully)
         {
-            var longest = await _endBegun.Task.ConfigureAwait(false) + EndMargin;
+            var longest = await _endBegun.Task + EndMargin;
             takes(longest);
-            await Task.WhenAny(_ended.Task, parts.Session.Ended, Task.Delay(longest)).ConfigureAwait(false);
+            await Task.WhenAny(_ended.Task, parts.Session.Ended, Task.Delay(longest));
         }
     }
 
@@ -114,7 +114,7 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
     /// </summary>
     public async Task<DecideDataReply> DecideDataAsync(DecideDataRequest request, CancellationToken cancel)
     {
-        var (instance, reply) = await DataDeciding.RunAsync(parts, request, cancel).ConfigureAwait(false);
+        var (instance, reply) = await DataDeciding.RunAsync(parts, request, cancel);
 
         // If the inbox is full, the core checks the folder again later anyway.
         _inbox.Writer.TryWrite(new AgentEvent.FolderChanged(instance));
@@ -122,20 +122,20 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
     }
 
     /// <summary>Returns the status of the parts of a component's instances on this node.</summary>
-    public async Task<ReadPartsReply> ReadPartsAsync(string component, CancellationToken cancel) => PartStates.Of(parts, await FactsAsync(component, cancel).ConfigureAwait(false));
+    public async Task<ReadPartsReply> ReadPartsAsync(string component, CancellationToken cancel) => PartStates.Of(parts, await FactsAsync(component, cancel));
 
     /// <exception cref="Grpc.Core.RpcException">The part is not on this node, or its instance is stopped.</exception>
     public async Task<RestartPartReply> RestartPartAsync(RestartPartRequest request, CancellationToken cancel)
     {
         _ = InstanceId.TryParseWithPart(request.Part, out var part);
-        var facts = (await FactsAsync(part.Component, cancel).ConfigureAwait(false)).FirstOrDefault(facts => facts.Instance == part)
+        var facts = (await FactsAsync(part.Component, cancel)).FirstOrDefault(facts => facts.Instance == part)
             ?? throw Errors.Conflict($"{request.Part} is not on node {parts.Self.Name} any more; try again.");
         if (facts is not { Order.Wanted: true })
         {
             throw Errors.Conflict($"{part.Whole} is stopped, so its parts cannot be restarted; 'pryvd component start {part.Component}' starts it.");
         }
 
-        await AnswerAsync(new AgentEvent.RestartAsked(part)).ConfigureAwait(false);
+        await AnswerAsync(new AgentEvent.RestartAsked(part));
         return new RestartPartReply { Part = request.Part, Run = facts.Current?.Run ?? facts.LastEnd?.Run ?? 0 };
     }
 
@@ -143,8 +143,8 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
     {
         var answer = new TaskCompletionSource<IReadOnlyList<InstanceFacts>>(TaskCreationOptions.RunContinuationsAsynchronously);
         _questions.Enqueue(core => answer.TrySetResult(core.PartsOf(component)));
-        await AnswerAsync(new AgentEvent.Tick()).ConfigureAwait(false);
-        return await answer.Task.WaitAsync(Patience, cancel).ConfigureAwait(false);
+        await AnswerAsync(new AgentEvent.Tick());
+        return await answer.Task.WaitAsync(Patience, cancel);
     }
 
     public Task<RenderInstanceReply> RenderAsync(RenderInstanceRequest request, CancellationToken cancel) => Preview.RunAsync(parts, request, cancel);
@@ -239,21 +239,21 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
             if (!orders.SaysTheSameAs(last) || Stopwatch.GetElapsedTime(at) > AppliedPace)
             {
                 (last, at) = (orders, Stopwatch.GetTimestamp());
-                await AnswerAsync(new AgentEvent.OrdersChanged(orders)).ConfigureAwait(false);
+                await AnswerAsync(new AgentEvent.OrdersChanged(orders));
             }
 
             using var woken = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
             var more = last.Applied < view.Position.Index
                 ? Task.Delay(AppliedPace, woken.Token)
                 : session.Store.WaitAppliedAsync(view.Position.Index.Next(), woken.Token);
-            await Task.WhenAny(moved, more, trustChanged, _removal.Proven).ConfigureAwait(false);
-            await woken.CancelAsync().ConfigureAwait(false);
+            await Task.WhenAny(moved, more, trustChanged, _removal.Proven);
+            await woken.CancelAsync();
             _stop.Token.ThrowIfCancellationRequested();
         }
 
         var end = session.Store.Read();
-        await AnswerAsync(new AgentEvent.OrdersChanged(Orders.OfRemoved(session.Epoch, end.Position.Index))).ConfigureAwait(false);
-        await Task.Delay(Timeout.Infinite, _stop.Token).ConfigureAwait(false);
+        await AnswerAsync(new AgentEvent.OrdersChanged(Orders.OfRemoved(session.Epoch, end.Position.Index)));
+        await Task.Delay(Timeout.Infinite, _stop.Token);
     }
 
     /// <summary>Forwards exits and changes of runs to the core. If the driver is lost, all runs are listed again.</summary>
@@ -264,9 +264,9 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
             var reason = "the driver was lost";
             try
             {
-                await foreach (var ended in parts.Driver.WatchAsync(_stop.Token).Where(run => !JobWork.IsRun(run.Instance)).ConfigureAwait(false))
+                await foreach (var ended in parts.Driver.WatchAsync(_stop.Token).Where(run => !JobWork.IsRun(run.Instance)))
                 {
-                    await AnswerAsync(ended.End is null ? new AgentEvent.RunChanged(ended) : new AgentEvent.RunEnded(ended)).ConfigureAwait(false);
+                    await AnswerAsync(ended.End is null ? new AgentEvent.RunChanged(ended) : new AgentEvent.RunEnded(ended));
                 }
             }
             catch (DriverException failure)
@@ -274,8 +274,8 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
                 reason = failure.Message;
             }
 
-            await AnswerAsync(new AgentEvent.DriverFailed(reason)).ConfigureAwait(false);
-            await Task.Delay(DriverPause, _stop.Token).ConfigureAwait(false);
+            await AnswerAsync(new AgentEvent.DriverFailed(reason));
+            await Task.Delay(DriverPause, _stop.Token);
         }
     }
 
@@ -284,12 +284,12 @@ internal sealed class AgentRunner(AgentParts parts, Func<CancellationToken, Task
         if (parts.Self is var self && (self.Address, self.Bind) != (_reportedSelf.Address, _reportedSelf.Bind))
         {
             _reportedSelf = self;
-            await AnswerAsync(new AgentEvent.Moved(self)).ConfigureAwait(false);
+            await AnswerAsync(new AgentEvent.Moved(self));
         }
 
         // Scanning a thousand homes on a busy disk is slow, so it must not block the small thread pool.
-        var homes = await Task.Factory.StartNew(parts.Folders.All, _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
-        await AnswerAsync(new AgentEvent.Measured(meter.Measure(_tags.Items, _tags.Score) with { Homes = homes })).ConfigureAwait(false);
+        var homes = await Task.Factory.StartNew(parts.Folders.All, _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        await AnswerAsync(new AgentEvent.Measured(meter.Measure(_tags.Items, _tags.Score) with { Homes = homes }));
     }
 
     private async Task AskPluginsAsync(CancellationToken stop)

@@ -67,7 +67,7 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
     /// <exception cref="System.ComponentModel.Win32Exception">The command cannot be started.</exception>
     /// <exception cref="DriverException">The command cannot be started, or was lost with its driver.</exception>
     public async Task<CommandOutcome> RunAsync(CancellationToken cancel) =>
-        (Driver is null ? null : await RunAsync(Driver, cancel).ConfigureAwait(false)) ?? await RunHereAsync(cancel).ConfigureAwait(false);
+        (Driver is null ? null : await RunAsync(Driver, cancel)) ?? await RunHereAsync(cancel);
 
     private async Task<CommandOutcome?> RunAsync(IDriver driver, CancellationToken cancel)
     {
@@ -82,11 +82,11 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
         CommandEnd? end;
         try
         {
-            end = await driver.RunAsync(order, cancel).ConfigureAwait(false);
+            end = await driver.RunAsync(order, cancel);
         }
         finally
         {
-            await (output?.FinishAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+            await (output?.FinishAsync() ?? Task.CompletedTask);
         }
 
         return end is null ? null : new CommandOutcome(end.ExitCode, Text(kept));
@@ -105,14 +105,14 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
             DrainAsync(process.StandardError.BaseStream, KeepsBoth ? kept : Stream.Null, gate, limit.Token));
         try
         {
-            await process.WaitForExitAsync(limit.Token).ConfigureAwait(false);
-            await LetGoAsync(reading).ConfigureAwait(false);
-            await limit.CancelAsync().ConfigureAwait(false);
+            await process.WaitForExitAsync(limit.Token);
+            await LetGoAsync(reading);
+            await limit.CancelAsync();
             return new CommandOutcome(process.ExitCode, Text(kept));
         }
         catch (OperationCanceledException)
         {
-            await EndAsync(process, reading).ConfigureAwait(false);
+            await EndAsync(process, reading);
             cancel.ThrowIfCancellationRequested();
             return new CommandOutcome(null, Text(kept));
         }
@@ -131,30 +131,30 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
         var reading = Task.WhenAll(PassAsync(process.StandardOutput.BaseStream, output, limit.Token), PassAsync(process.StandardError.BaseStream, errors, limit.Token));
         try
         {
-            await process.WaitForExitAsync(limit.Token).ConfigureAwait(false);
-            await reading.WaitAsync(limit.Token).ConfigureAwait(false);
+            await process.WaitForExitAsync(limit.Token);
+            await reading.WaitAsync(limit.Token);
             return process.ExitCode;
         }
         catch (OperationCanceledException)
         {
-            await EndAsync(process, reading).ConfigureAwait(false);
+            await EndAsync(process, reading);
             cancel.ThrowIfCancellationRequested();
             return null;
         }
         finally
         {
-            await limit.CancelAsync().ConfigureAwait(false);
+            await limit.CancelAsync();
         }
     }
 
     private static async Task PassAsync(Stream from, Stream to, CancellationToken cancel)
     {
-        await using (from.ConfigureAwait(false))
-        await using (to.ConfigureAwait(false))
+        await using (from)
+        await using (to)
         {
             try
             {
-                await from.CopyToAsync(to, cancel).ConfigureAwait(false);
+                await from.CopyToAsync(to, cancel);
             }
             catch (Exception end) when (end is IOException or OperationCanceledException)
             {
@@ -192,9 +192,9 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
     private async Task EndAsync(Process process, Task reading)
     {
         process.Kill(entireProcessTree: true);
-        await process.WaitForExitAsync(CancellationToken.None).ConfigureAwait(false);
+        await process.WaitForExitAsync(CancellationToken.None);
         _ = MarkedCommands.Kill(line => line == $"{MarkedCommands.Variable}={_mark}");
-        await LetGoAsync(reading).ConfigureAwait(false);
+        await LetGoAsync(reading);
     }
 
     /// <summary>
@@ -202,7 +202,7 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
     /// </summary>
     private static async Task LetGoAsync(Task reading)
     {
-        await Task.WhenAny(reading, Task.Delay(LastWords)).ConfigureAwait(false);
+        await Task.WhenAny(reading, Task.Delay(LastWords));
         _ = reading.ContinueWith(static t => t.Exception, TaskScheduler.Default);
     }
 
@@ -212,16 +212,16 @@ internal sealed record BoundedCommand(IReadOnlyList<string> Command, IReadOnlyDi
     private async Task DrainAsync(Stream from, Stream kept, SemaphoreSlim gate, CancellationToken cancel)
     {
         var buffer = new byte[8_192];
-        for (int read; (read = await from.ReadAsync(buffer, cancel).ConfigureAwait(false)) > 0;)
+        for (int read; (read = await from.ReadAsync(buffer, cancel)) > 0;)
         {
             if (kept == Stream.Null)
             {
                 continue;
             }
 
-            await gate.WaitAsync(cancel).ConfigureAwait(false);
+            await gate.WaitAsync(cancel);
             var room = (int)Math.Min(read, Math.Max(0, MaxOutput - kept.Length));
-            await kept.WriteAsync(buffer.AsMemory(0, room), cancel).ConfigureAwait(false);
+            await kept.WriteAsync(buffer.AsMemory(0, room), cancel);
             gate.Release();
         }
     }

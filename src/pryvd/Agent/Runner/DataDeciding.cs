@@ -35,7 +35,7 @@ internal static class DataDeciding
             }
 
             parts.Folders.RequireLost(order);
-            await RequireIdleAsync(parts, instance, cancel).ConfigureAwait(false);
+            await RequireIdleAsync(parts, instance, cancel);
             if (request.DecisionCase == DecideDataRequest.DecisionOneofCase.Adopt)
             {
                 await AdoptAsync(parts, order, request, here.ContainsKey, cancel);
@@ -84,7 +84,7 @@ internal static class DataDeciding
     /// <summary>A running instance would keep writing to the folder that was moved away.</summary>
     private static async Task RequireIdleAsync(AgentParts parts, InstanceId instance, CancellationToken cancel)
     {
-        if ((await parts.Driver.ListAsync(cancel).ConfigureAwait(false)).Any(run => run.Instance.Whole == instance && run.End is null))
+        if ((await parts.Driver.ListAsync(cancel)).Any(run => run.Instance.Whole == instance && run.End is null))
         {
             throw new IOException($"{instance} is running. Stop it first: 'pryvd component stop {instance.Component}'.");
         }

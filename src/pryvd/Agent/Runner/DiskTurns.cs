@@ -29,8 +29,8 @@ internal sealed class DiskTurns : IDisposable
         {
             try
             {
-                await former.ConfigureAwait(false);
-                await RunAsync(work).ConfigureAwait(false);
+                await former;
+                await RunAsync(work);
             }
             finally
             {
@@ -43,10 +43,10 @@ internal sealed class DiskTurns : IDisposable
 
     private async Task RunAsync(Func<Task> work)
     {
-        await _places.WaitAsync().ConfigureAwait(false);
+        await _places.WaitAsync();
         try
         {
-            await Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap().ConfigureAwait(false);
+            await Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap();
         }
         finally
         {

@@ -53,10 +53,10 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         while (true)
         {
-            await Task.Delay(TidyPace, _stop).ConfigureAwait(false);
+            await Task.Delay(TidyPace, _stop);
             try
             {
-                await Task.Run(() => _parts.Versions.Tidy((component, content) => FormerVersions.StayOf(_parts.Session.Store.Read().State.Running, component, content)), _stop).ConfigureAwait(false);
+                await Task.Run(() => _parts.Versions.Tidy((component, content) => FormerVersions.StayOf(_parts.Session.Store.Read().State.Running, component, content)), _stop);
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
@@ -92,8 +92,8 @@ internal sealed class EffectRunner : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _checks.DisposeAsync().ConfigureAwait(false);
-        await WhenDoneAsync().ConfigureAwait(false);
+        await _checks.DisposeAsync();
+        await WhenDoneAsync();
         _driverCalls.Dispose();
         _versions.Dispose();
         _images.Dispose();
@@ -110,10 +110,10 @@ internal sealed class EffectRunner : IAsyncDisposable
             case AgentEffect.Say say: _parts.Session.Parts.Logger.LogInformation("{Message}", say.Message); break;
             case AgentEffect.Watch watch: Watch(watch); break;
             case AgentEffect.Tell tell: Begin(effect, () => TellAsync(tell)); break;
-            case AgentEffect.Follow follow: Begin(effect, async () => await _answer(new AgentEvent.RoleTaken(follow.Assignment.Instance, null, follow.Mark, await RoleTaking.FollowAsync(_parts.Hooks, follow.Assignment, _stop).ConfigureAwait(false))).ConfigureAwait(false)); break;
-            case AgentEffect.ChangeRole change: Begin(effect, async () => await _answer(new AgentEvent.RoleTaken(change.Run.Instance, change.Run.Run, change.Mark, await RoleTaking.ChangeAsync(_parts.Hooks, _parts.Driver, change, _stop).ConfigureAwait(false))).ConfigureAwait(false)); break;
+            case AgentEffect.Follow follow: Begin(effect, async () => await _answer(new AgentEvent.RoleTaken(follow.Assignment.Instance, null, follow.Mark, await RoleTaking.FollowAsync(_parts.Hooks, follow.Assignment, _stop)))); break;
+            case AgentEffect.ChangeRole change: Begin(effect, async () => await _answer(new AgentEvent.RoleTaken(change.Run.Instance, change.Run.Run, change.Mark, await RoleTaking.ChangeAsync(_parts.Hooks, _parts.Driver, change, _stop)))); break;
             case AgentEffect.Verify verify: Begin(effect, () => VerifyAsync(verify)); break;
-            case AgentEffect.DeleteFormerUsers former: Begin(effect, async () => await _answer(new AgentEvent.FormerUsersDeleted(former.Run.Instance, former.Run.Run, await _former.DeleteAsync(former.Assignment, _stop).ConfigureAwait(false))).ConfigureAwait(false)); break;
+            case AgentEffect.DeleteFormerUsers former: Begin(effect, async () => await _answer(new AgentEvent.FormerUsersDeleted(former.Run.Instance, former.Run.Run, await _former.DeleteAsync(former.Assignment, _stop)))); break;
             case AgentEffect.Thaw thaw: Begin(effect, () => ThawAsync(thaw)); break;
             case AgentEffect.CountRestart restart: Begin(effect, () =>
             {
@@ -169,7 +169,7 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         try
         {
-            await work().ConfigureAwait(false);
+            await work();
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
@@ -178,7 +178,7 @@ internal sealed class EffectRunner : IAsyncDisposable
         catch (Exception failure) when (Faults.IsOfWork(failure) && !_stop.IsCancellationRequested)
         {
             _parts.Session.Faults.Note($"executing an action on this node ({effect.GetType().Name})", failure);
-            await _answer(FailureOf(effect, $"internal error in pryvd: {failure.Message}")).ConfigureAwait(false);
+            await _answer(FailureOf(effect, $"internal error in pryvd: {failure.Message}"));
         }
         catch (Exception failure)
         {
@@ -281,19 +281,19 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         // Images have a separate limit, so that a hanging container engine does not block other versions.
         var turn = version.Spec.Image is null ? _versions : _images;
-        await turn.WaitAsync(_stop).ConfigureAwait(false);
+        await turn.WaitAsync(_stop);
         try
         {
-            await _parts.Versions.MakeAsync(version.Key, version.Spec, version.Configuration, stage => _ = _answer(new AgentEvent.VersionStaged(version.Key, stage)).AsTask(), _stop).ConfigureAwait(false);
-            await _answer(new AgentEvent.VersionMade(version.Key)).ConfigureAwait(false);
+            await _parts.Versions.MakeAsync(version.Key, version.Spec, version.Configuration, stage => _ = _answer(new AgentEvent.VersionStaged(version.Key, stage)).AsTask(), _stop);
+            await _answer(new AgentEvent.VersionMade(version.Key));
         }
         catch (ArtifactException failure)
         {
-            await _answer(new AgentEvent.VersionFailed(version.Key, failure.Message, failure.IsFinal)).ConfigureAwait(false);
+            await _answer(new AgentEvent.VersionFailed(version.Key, failure.Message, failure.IsFinal));
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            await _answer(new AgentEvent.VersionFailed(version.Key, failure.Message, false)).ConfigureAwait(false);
+            await _answer(new AgentEvent.VersionFailed(version.Key, failure.Message, false));
         }
         finally
         {
@@ -303,23 +303,23 @@ internal sealed class EffectRunner : IAsyncDisposable
 
     private async Task StartAsync(StartOrder order)
     {
-        if (await TakenPorts.OfAsync(order, _stop).ConfigureAwait(false) is { } taken)
+        if (await TakenPorts.OfAsync(order, _stop) is { } taken)
         {
-            await _answer(new AgentEvent.StartFailed(order.Instance, order.Run, taken, StatusNote.PortTaken)).ConfigureAwait(false);
+            await _answer(new AgentEvent.StartFailed(order.Instance, order.Run, taken, StatusNote.PortTaken));
             return;
         }
 
-        await _driverCalls.WaitAsync(_stop).ConfigureAwait(false);
+        await _driverCalls.WaitAsync(_stop);
         try
         {
-            var run = await _parts.Driver.StartAsync(order.Container is null ? OnMachine(order) : await CompleteAsync(order).ConfigureAwait(false), _stop).ConfigureAwait(false);
+            var run = await _parts.Driver.StartAsync(order.Container is null ? OnMachine(order) : await CompleteAsync(order), _stop);
             _parts.Counts.Started(order.Instance.Component);
-            await _answer(new AgentEvent.Started(run)).ConfigureAwait(false);
+            await _answer(new AgentEvent.Started(run));
             InTurn(new AgentEffect.ListRuns(), order.Instance, () => _configuring.Started(order.Instance), $"files that {order.Instance} does not need any more could not be deleted");
         }
         catch (Exception failure) when (failure is DriverException or IOException)
         {
-            await _answer(new AgentEvent.StartFailed(order.Instance, order.Run, failure.Message)).ConfigureAwait(false);
+            await _answer(new AgentEvent.StartFailed(order.Instance, order.Run, failure.Message));
         }
         finally
         {
@@ -335,15 +335,15 @@ internal sealed class EffectRunner : IAsyncDisposable
         {
             completed = _parts.Images.Complete(order);
             return Task.CompletedTask;
-        })().ConfigureAwait(false);
+        })();
         return completed;
     }
 
     /// <summary>Runs that belong to jobs are filtered out, because they are not instances.</summary>
     private async Task ListAsync()
     {
-        var runs = await _parts.Driver.ListAsync(_stop).ConfigureAwait(false);
-        await _answer(new AgentEvent.RunsListed([.. runs.Where(run => !JobWork.IsRun(run.Instance))])).ConfigureAwait(false);
+        var runs = await _parts.Driver.ListAsync(_stop);
+        await _answer(new AgentEvent.RunsListed([.. runs.Where(run => !JobWork.IsRun(run.Instance))]));
     }
 
     private static StartOrder OnMachine(StartOrder order)
@@ -354,10 +354,10 @@ internal sealed class EffectRunner : IAsyncDisposable
 
     private async Task DriverAsync(Func<Task> call)
     {
-        await _driverCalls.WaitAsync(_stop).ConfigureAwait(false);
+        await _driverCalls.WaitAsync(_stop);
         try
         {
-            await CallAsync(call).ConfigureAwait(false);
+            await CallAsync(call);
         }
         finally
         {
@@ -373,11 +373,11 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         try
         {
-            await call().ConfigureAwait(false);
+            await call();
         }
         catch (DriverException failure)
         {
-            await _answer(new AgentEvent.DriverFailed(failure.Message)).ConfigureAwait(false);
+            await _answer(new AgentEvent.DriverFailed(failure.Message));
         }
     }
 
@@ -385,13 +385,13 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         try
         {
-            var reply = await _parts.ReportAsync(report.Message, TimeSpan.FromMilliseconds(report.PatienceMs), _stop).ConfigureAwait(false);
-            await _answer(new AgentEvent.ReportAnswered(report.Message.Sequence, reply)).ConfigureAwait(false);
+            var reply = await _parts.ReportAsync(report.Message, TimeSpan.FromMilliseconds(report.PatienceMs), _stop);
+            await _answer(new AgentEvent.ReportAnswered(report.Message.Sequence, reply));
         }
         catch (RpcException failure)
         {
             _parts.Session.Parts.Logger.LogDebug("No leader accepted the agent's report: {Reason}", failure.Status.Detail);
-            await _answer(new AgentEvent.ReportFailed(report.Message.Sequence)).ConfigureAwait(false);
+            await _answer(new AgentEvent.ReportFailed(report.Message.Sequence));
         }
     }
 
@@ -399,20 +399,20 @@ internal sealed class EffectRunner : IAsyncDisposable
 
     private async Task VerifyAsync(AgentEffect.Verify verify)
     {
-        var problem = verify.Assignment.Spec.Update?.Verify is { } check ? await VersionCheck.RunAsync(check, TargetOf(verify.Run, verify.Assignment, verify.Configuration), _stop).ConfigureAwait(false) : null;
-        await _answer(new AgentEvent.Verified(verify.Run.Instance, verify.Run.Run, problem)).ConfigureAwait(false);
+        var problem = verify.Assignment.Spec.Update?.Verify is { } check ? await VersionCheck.RunAsync(check, TargetOf(verify.Run, verify.Assignment, verify.Configuration), _stop) : null;
+        await _answer(new AgentEvent.Verified(verify.Run.Instance, verify.Run.Run, problem));
     }
 
     private async Task TellAsync(AgentEffect.Tell tell)
     {
-        var problem = await Telling.RunAsync(tell, TargetOf(tell.Run, tell.Assignment, tell.Configuration), _parts.Driver, _stop).ConfigureAwait(false);
+        var problem = await Telling.RunAsync(tell, TargetOf(tell.Run, tell.Assignment, tell.Configuration), _parts.Driver, _stop);
         var (run, paths) = (tell.Run, tell.Changed.Select(file => file.Path).ToList());
         if (problem.Length > 0)
         {
             _parts.Session.Parts.Logger.LogWarning("{Instance}: {Problem}", run.Instance, problem);
         }
 
-        await _answer(new AgentEvent.Told(run.Instance, run.Run, paths.ToDictionary(path => path, path => tell.Configuration.Marks[path]), problem)).ConfigureAwait(false);
+        await _answer(new AgentEvent.Told(run.Instance, run.Run, paths.ToDictionary(path => path, path => tell.Configuration.Marks[path]), problem));
     }
 
     /// <summary>Builds the target for the instance's checks and commands.</summary>

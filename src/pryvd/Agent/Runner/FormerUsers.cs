@@ -76,14 +76,14 @@ internal sealed class FormerUsers(StateStore store, AgentPaths paths, UserTurns 
 
             var reached = Reached(people, seen);
             var (strangers, unnamed) = (people.Strangers.Where(user => !user.IsUnnamed).ToList(), people.Strangers.FirstOrDefault(user => user.IsUnnamed));
-            if (unnamed is not null && await ListAsync(order, people, unnamed, strangers, cancel).ConfigureAwait(false) is { } unlisted)
+            if (unnamed is not null && await ListAsync(order, people, unnamed, strangers, cancel) is { } unlisted)
             {
                 return unlisted;
             }
 
             foreach (var user in strangers)
             {
-                if (await DeleteAsync(order, people, user, cancel).ConfigureAwait(false) is { } problem)
+                if (await DeleteAsync(order, people, user, cancel) is { } problem)
                 {
                     return problem;
                 }
@@ -225,7 +225,7 @@ internal sealed class FormerUsers(StateStore store, AgentPaths paths, UserTurns 
 
     private async Task<string?> DeleteAsync(Assignment order, HomePeople people, FormerUser user, CancellationToken cancel)
     {
-        using var turn = await turns.EnterAsync(order.Instance.First.Whole, user.Name, cancel).ConfigureAwait(false);
+        using var turn = await turns.EnterAsync(order.Instance.First.Whole, user.Name, cancel);
         var about = new Dictionary<string, string>(StringComparer.Ordinal) { [InstanceVariables.User] = user.Name, [InstanceVariables.Since] = "", [InstanceVariables.Part] = "" };
         if (!people.IsStranger(user))
         {
@@ -237,7 +237,7 @@ internal sealed class FormerUsers(StateStore store, AgentPaths paths, UserTurns 
             logger.LogWarning("The data that {Instance} has under the name {User} belongs to a previous owner of the name and is being deleted; anything that {User} has written there since is lost, unless a newer copy has it", order.Instance, user.Name, user.Name);
         }
 
-        return (await hooks.RunAsync(order, HookNames.Delete, about, readsOutput: false, cancel).ConfigureAwait(false)).Problem;
+        return (await hooks.RunAsync(order, HookNames.Delete, about, readsOutput: false, cancel)).Problem;
     }
 
     /// <summary>
@@ -257,7 +257,7 @@ internal sealed class FormerUsers(StateStore store, AgentPaths paths, UserTurns 
                 into.AddRange(names.Select(name => people.Named(unnamed, UserName.KeyOf(name), name)).Where(people.IsStranger));
                 return Task.CompletedTask;
             },
-            cancel).ConfigureAwait(false);
+            cancel);
     }
 
     private HomePeople? PeopleOf(InstanceId instance) => HomeMarker.Read(paths.Home(instance)) is { } marker ? PeopleOf(instance, marker.On(DiskOf(instance))) : null;

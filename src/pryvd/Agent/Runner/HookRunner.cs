@@ -41,7 +41,7 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
     {
         try
         {
-            return await RunAsync(hook, await PrepareAsync(order, hook, more, cancel).ConfigureAwait(false), readsOutput, cancel).ConfigureAwait(false);
+            return await RunAsync(hook, await PrepareAsync(order, hook, more, cancel), readsOutput, cancel);
         }
         catch (Exception failure) when (failure is DriverException or IOException)
         {
@@ -55,7 +55,7 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
         try
         {
             var command = ready with { MaxOutput = MaxOutput, KeepsErrors = !readsOutput };
-            var outcome = await command.RunAsync(cancel).ConfigureAwait(false);
+            var outcome = await command.RunAsync(cancel);
             return outcome.ExitCode == 0 ? new HookOutcome(null, outcome.Output) : new HookOutcome(Problem(hook, command, outcome, readsOutput), "");
         }
         catch (Exception failure) when (failure is Win32Exception or DriverException or IOException or UnauthorizedAccessException)
@@ -73,7 +73,7 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
         order = PartOrders.OfHook(order, hook);
         var (spec, node) = (order.Spec.Hooks[hook], self());
         var reading = new Reading(order, new ClusterFacts(state(), node, null), secrets);
-        var (values, problem) = await reading.ValuesAsync(cancel).ConfigureAwait(false);
+        var (values, problem) = await reading.ValuesAsync(cancel);
         if (problem.Length > 0)
         {
             throw new IOException(problem);
@@ -104,14 +104,14 @@ internal sealed class HookRunner(Func<ClusterState> state, Func<AgentSelf> self,
         {
             Driver = driver,
             Wording = wording,
-            Inside = order.Spec.Image is null ? null : (order.Instance, await RunOfAsync(order.Instance, cancel).ConfigureAwait(false)),
+            Inside = order.Spec.Image is null ? null : (order.Instance, await RunOfAsync(order.Instance, cancel)),
             User = order.Spec.Image is null ? order.Spec.User : null,
             Timeout = TimeSpan.FromMilliseconds(spec.TimeoutMs),
         };
     }
 
     private async Task<long> RunOfAsync(InstanceId instance, CancellationToken cancel) =>
-        (driver is null ? [] : await driver.ListAsync(cancel).ConfigureAwait(false)).LastOrDefault(run => run.Instance == instance && run.End is null)?.Run
+        (driver is null ? [] : await driver.ListAsync(cancel)).LastOrDefault(run => run.Instance == instance && run.End is null)?.Run
         ?? throw new IOException($"{instance} is not running, and its hooks run in its container");
 
     private static string Problem(string hook, BoundedCommand command, CommandOutcome outcome, bool readsOutput)

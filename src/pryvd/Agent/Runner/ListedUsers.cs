@@ -17,11 +17,11 @@ internal sealed class ListedUsers(HookRunner hooks)
         while (true)
         {
             var since = new Dictionary<string, string> { [InstanceVariables.Since] = last };
-            var outcome = await hooks.RunAsync(held, HookNames.Users, since, readsOutput: true, cancel).ConfigureAwait(false);
+            var outcome = await hooks.RunAsync(held, HookNames.Users, since, readsOutput: true, cancel);
 
             // Output that is too long is truncated within a line, so the incomplete line is dropped.
             var names = outcome.Output[..(outcome.Output.LastIndexOf('\n') + 1)].Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-            await each(names).ConfigureAwait(false);
+            await each(names);
             if (names.Length == 0 || !ends.Add(names[^1]))
             {
                 return outcome.Problem;

@@ -33,8 +33,8 @@ internal sealed class PositionReading(AgentParts parts, Func<AgentEvent, ValueTa
             var moved = store.RunningMoved;
             var view = store.Read();
             var copies = view.State.Running.Assignments.On(parts.Self.Node).Where(copy => IsAsked(view.State, copy)).ToList();
-            await Task.WhenAll(copies.Select(copy => ReadAsync(view.State, copy, view.Position.Index.Value, cancel))).ConfigureAwait(false);
-            await PauseAsync(view.State, copies, moved, Pace - Stopwatch.GetElapsedTime(began), cancel).ConfigureAwait(false);
+            await Task.WhenAll(copies.Select(copy => ReadAsync(view.State, copy, view.Position.Index.Value, cancel)));
+            await PauseAsync(view.State, copies, moved, Pace - Stopwatch.GetElapsedTime(began), cancel);
         }
     }
 
@@ -49,16 +49,16 @@ internal sealed class PositionReading(AgentParts parts, Func<AgentEvent, ValueTa
     /// </summary>
     private static async Task PauseAsync(ClusterState state, List<Assignment> copies, Task moved, TimeSpan pause, CancellationToken cancel)
     {
-        await Task.Delay(LeastPause, cancel).ConfigureAwait(false);
+        await Task.Delay(LeastPause, cancel);
         if (copies.Count == 0)
         {
-            await moved.WaitAsync(cancel).ConfigureAwait(false);
+            await moved.WaitAsync(cancel);
         }
         else if (pause > LeastPause)
         {
             using var woken = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            await Task.WhenAny(copies.Exists(copy => copy.Role == InstanceRole.Follower) ? moved : Task.Delay(Timeout.Infinite, woken.Token), Task.Delay(pause - LeastPause, woken.Token)).ConfigureAwait(false);
-            await woken.CancelAsync().ConfigureAwait(false);
+            await Task.WhenAny(copies.Exists(copy => copy.Role == InstanceRole.Follower) ? moved : Task.Delay(Timeout.Infinite, woken.Token), Task.Delay(pause - LeastPause, woken.Token));
+            await woken.CancelAsync();
             cancel.ThrowIfCancellationRequested();
         }
     }
@@ -71,7 +71,7 @@ internal sealed class PositionReading(AgentParts parts, Func<AgentEvent, ValueTa
         long? value = null;
         try
         {
-            var outcome = await parts.Hooks.RunAsync(copy, HookNames.Position, copy.Wanted ? Running : AtRest, readsOutput: true, limit.Token).ConfigureAwait(false);
+            var outcome = await parts.Hooks.RunAsync(copy, HookNames.Position, copy.Wanted ? Running : AtRest, readsOutput: true, limit.Token);
             value = outcome.Problem is null && long.TryParse(outcome.Output.AsSpan().Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var position) ? position : null;
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
@@ -79,6 +79,6 @@ internal sealed class PositionReading(AgentParts parts, Func<AgentEvent, ValueTa
             // The hook timed out. A replica without a position cannot be promoted.
         }
 
-        await tell(new AgentEvent.PositionRead(PartOrders.OfHook(copy, HookNames.Position).Instance, new Position(copy.Generation, applied, value), isAwaited)).ConfigureAwait(false);
+        await tell(new AgentEvent.PositionRead(PartOrders.OfHook(copy, HookNames.Position).Instance, new Position(copy.Generation, applied, value), isAwaited));
     }
 }

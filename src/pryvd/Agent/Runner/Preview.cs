@@ -25,12 +25,12 @@ internal static class Preview
             ?? throw Errors.Invalid($"{instance.Whole} has these parts, each with an environment and files of its own; name one: {string.Join(", ", PartOrders.Of(whole).Select(part => part.Instance))}");
 
         var reading = new Reading(order, new ClusterFacts(state, parts.Self, null), request.Reveal ? parts.Secrets : OpenedSecrets.Masked);
-        var (values, problem) = await reading.ValuesAsync(cancel).ConfigureAwait(false);
+        var (values, problem) = await reading.ValuesAsync(cancel);
         var configuration = Configuration.None with { Values = values, Role = RoleFacts.Of(state, order) };
         var reply = new RenderInstanceReply { Node = parts.Self.Name, Problem = problem, Environment = { StartOrders.EnvironmentOf(order, parts.Self, parts.Session.Epoch, configuration) } };
         foreach (var file in order.Spec.Files)
         {
-            reply.Files.Add(await RenderAsync(reading, file, $"{parts.Self.Paths.FilesOf(instance)}/{file.Path}", cancel).ConfigureAwait(false));
+            reply.Files.Add(await RenderAsync(reading, file, $"{parts.Self.Paths.FilesOf(instance)}/{file.Path}", cancel));
         }
 
         reply.Revealed.Add(reading.Secrets.Where(_ => request.Reveal).Select(name => name.ToString()));
@@ -42,7 +42,7 @@ internal static class Preview
         var rendered = new RenderedFile { Path = path, Mode = file.ModeText };
         try
         {
-            rendered.Content = await reading.RenderAsync(file, cancel).ConfigureAwait(false);
+            rendered.Content = await reading.RenderAsync(file, cancel);
         }
         catch (ConfigurationException failure)
         {

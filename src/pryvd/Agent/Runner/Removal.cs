@@ -45,8 +45,8 @@ internal sealed class Removal
     {
         while (!Proven.IsCompleted)
         {
-            await Task.Delay(Pace, stop).ConfigureAwait(false);
-            if (_session.Notices.Denial is { } denial && !HearsLeader && await FindAsync(stop).ConfigureAwait(false) is { } epoch)
+            await Task.Delay(Pace, stop);
+            if (_session.Notices.Denial is { } denial && !HearsLeader && await FindAsync(stop) is { } epoch)
             {
                 DurableFile.Write(Mark, Encoding.UTF8.GetBytes(epoch.ToString(CultureInfo.InvariantCulture)), UnixFileMode.UserRead | UnixFileMode.UserWrite);
                 _session.Parts.Logger.LogWarning("All instances of this node stop, because the cluster may run them elsewhere: {Reason}", denial);
@@ -54,7 +54,7 @@ internal sealed class Removal
             }
         }
 
-        await TidyAsync(stop).ConfigureAwait(false);
+        await TidyAsync(stop);
     }
 
     /// <summary>Checks hourly which of the local homes belong to instances that now run elsewhere.</summary>
@@ -63,12 +63,12 @@ internal sealed class Removal
         var homes = new RemovedHomes(CopyCatalog.Of(_session), $"{Mark}-hours");
         while (true)
         {
-            if ((await AskAllAsync(stop).ConfigureAwait(false)).FirstOrDefault(IsProof)?.Elsewhere.ToHashSet(StringComparer.Ordinal) is { } elsewhere)
+            if ((await AskAllAsync(stop)).FirstOrDefault(IsProof)?.Elsewhere.ToHashSet(StringComparer.Ordinal) is { } elsewhere)
             {
                 Try(() => _session.Notices.LeftHomes = homes.Look(elsewhere, _session.Store.Read().State.Settings.LeftDataHours, said => _session.Parts.Logger.LogWarning("{Message}", said)));
             }
 
-            await Task.Delay(TidyPace, stop).ConfigureAwait(false);
+            await Task.Delay(TidyPace, stop);
             Try(homes.Count);
         }
     }
@@ -88,7 +88,7 @@ internal sealed class Removal
     private bool HearsLeader => _session.Leads || _session.LeaderSilence < LeaderPatience;
 
     /// <returns>The epoch of the cluster that removed this node, or null if no peer confirms a removal.</returns>
-    private async Task<long?> FindAsync(CancellationToken stop) => (await AskAllAsync(stop).ConfigureAwait(false)).FirstOrDefault(IsProof)?.Epoch;
+    private async Task<long?> FindAsync(CancellationToken stop) => (await AskAllAsync(stop)).FirstOrDefault(IsProof)?.Epoch;
 
     private bool IsProof(RemovalAnswer? answer) => answer is { Removed: true } && answer.Epoch >= _session.Epoch.Value;
 
@@ -102,7 +102,7 @@ internal sealed class Removal
     {
         try
         {
-            return await _session.Channels.Client(node, address).FindRemovalAsync(new RemovalQuestion(), deadline: DateTime.UtcNow + Patience, cancellationToken: stop).ResponseAsync.ConfigureAwait(false);
+            return await _session.Channels.Client(node, address).FindRemovalAsync(new RemovalQuestion(), deadline: DateTime.UtcNow + Patience, cancellationToken: stop).ResponseAsync;
         }
         catch (RpcException)
         {

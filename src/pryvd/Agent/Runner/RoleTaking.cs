@@ -17,7 +17,7 @@ internal static class RoleTaking
     /// <summary>Copies the replica's data from its primary before a start.</summary>
     /// <returns>An error, or null.</returns>
     public static async Task<string?> FollowAsync(HookRunner hooks, Assignment order, CancellationToken cancel) =>
-        (await hooks.RunAsync(order, HookNames.Follow, AtRest, readsOutput: false, cancel).ConfigureAwait(false)).Problem;
+        (await hooks.RunAsync(order, HookNames.Follow, AtRest, readsOutput: false, cancel)).Problem;
 
     /// <summary>
     /// Switches a run to a new primary, or promotes it. The lease is enforced before the run accepts writes (invariant 7).
@@ -26,21 +26,21 @@ internal static class RoleTaking
     public static async Task<string?> ChangeAsync(HookRunner hooks, IDriver driver, AgentEffect.ChangeRole change, CancellationToken cancel)
     {
         var (run, order) = (change.Run, change.Assignment);
-        if (order.IsLeased && !await IsHeldAsync(driver, run, change.LeaseEndBootMs, cancel).ConfigureAwait(false))
+        if (order.IsLeased && !await IsHeldAsync(driver, run, change.LeaseEndBootMs, cancel))
         {
             return "the guard of this node could not put it on a lease while it runs, so it restarts as the primary";
         }
 
         var hook = order.Role == InstanceRole.Primary ? HookNames.Promote : HookNames.Follow;
-        return (await hooks.RunAsync(order, hook, Running, readsOutput: false, cancel).ConfigureAwait(false)).Problem;
+        return (await hooks.RunAsync(order, hook, Running, readsOutput: false, cancel)).Problem;
     }
 
     private static async Task<bool> IsHeldAsync(IDriver driver, DriverInstance run, long leaseEndBootMs, CancellationToken cancel)
     {
         try
         {
-            await driver.ShortenLeaseAsync(run.Instance, run.Run, leaseEndBootMs, cancel).ConfigureAwait(false);
-            var runs = await driver.ListAsync(cancel).ConfigureAwait(false);
+            await driver.ShortenLeaseAsync(run.Instance, run.Run, leaseEndBootMs, cancel);
+            var runs = await driver.ListAsync(cancel);
             return runs.Any(item => item.Instance == run.Instance && item.Run == run.Run && item is { End: null, LeaseEndBootMs: { } end } && end < BootClock.NowMs() + LongestLeaseMs);
         }
         catch (DriverException)

@@ -22,7 +22,7 @@ internal static class TakenPorts
     /// <returns>A message naming the port and its owner, or null if all ports are free.</returns>
     public static async Task<string?> OfAsync(StartOrder order, CancellationToken stop)
     {
-        for (var began = Stopwatch.GetTimestamp(); ; await Task.Delay(Pace, stop).ConfigureAwait(false))
+        for (var began = Stopwatch.GetTimestamp(); ; await Task.Delay(Pace, stop))
         {
             if (order.GivenPorts.Where(Listeners.IsTaken).Select(port => (int?)port).FirstOrDefault() is not { } taken)
             {

@@ -22,7 +22,7 @@ internal sealed class UserTurns
 
         try
         {
-            await turn.Taken.WaitAsync(cancel).ConfigureAwait(false);
+            await turn.Taken.WaitAsync(cancel);
             return turn;
         }
         catch (OperationCanceledException)

@@ -46,7 +46,7 @@ internal sealed class ServedCertificates
             if (proxy.Ports.FirstOrDefault(port => port.Key == Port || port.Value == UsualPort) is { Key: { } name } port)
             {
                 var target = new ProbeTarget(() => parts.Self.Bind, proxy.Ports, new Dictionary<string, string>(), "/", "", null) { Published = [.. proxy.Spec.Ports.Where(item => item.Inside is not null)] };
-                found.AddRange(await LookAsync(target.AddressOf(name), port.Value, RouteTable.Of(state).Select(route => route.Host).Take(MostHosts), parts.Session.Time.Now, ended).ConfigureAwait(false));
+                found.AddRange(await LookAsync(target.AddressOf(name), port.Value, RouteTable.Of(state).Select(route => route.Host).Take(MostHosts), parts.Session.Time.Now, ended));
             }
         }
 
@@ -63,7 +63,7 @@ internal sealed class ServedCertificates
         foreach (var host in hosts.TakeWhile(_ => !ended.IsCompleted))
         {
             var name = HostPattern.Example(host);
-            if (!seen.Exists(known => IsFor(known, name)) && await ShownAsync(address, port, name).ConfigureAwait(false) is { } shown)
+            if (!seen.Exists(known => IsFor(known, name)) && await ShownAsync(address, port, name) is { } shown)
             {
                 seen.Add(shown);
             }
@@ -101,11 +101,11 @@ internal sealed class ServedCertificates
         using var client = new TcpClient();
         try
         {
-            await client.ConnectAsync(address, port, patience.Token).ConfigureAwait(false);
+            await client.ConnectAsync(address, port, patience.Token);
             await using var secure = new SslStream(client.GetStream());
 
             // The certificate is not validated, because only its expiry matters here.
-            await secure.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = name, RemoteCertificateValidationCallback = (_, _, _, _) => true }, patience.Token).ConfigureAwait(false);
+            await secure.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = name, RemoteCertificateValidationCallback = (_, _, _, _) => true }, patience.Token);
             return secure.RemoteCertificate is { } shown ? X509CertificateLoader.LoadCertificate(shown.GetRawCertData()) : null;
         }
         catch (Exception failure) when (failure is SocketException or IOException or AuthenticationException or CryptographicException or ArgumentException or InvalidOperationException or OperationCanceledException)

@@ -37,7 +37,7 @@ internal sealed partial class TrafficWatch(AgentParts parts, LocalStore local, T
         {
             var moved = parts.Session.Store.RunningMoved;
             Look(kept);
-            await PauseAsync(ended, moved, Pace).ConfigureAwait(false);
+            await PauseAsync(ended, moved, Pace);
 
             if (round % RoundsToNote == 0 || ended.IsCompleted)
             {
@@ -62,12 +62,12 @@ internal sealed partial class TrafficWatch(AgentParts parts, LocalStore local, T
             var hosts = _proxies.Count == 0 ? [] : parts.Session.Store.Read().State.Nodes.Living.Select(node => node.Host).Where(host => !IPAddress.TryParse(host, out _)).Distinct(StringComparer.Ordinal).ToList();
             if (hosts.Count > 0)
             {
-                var found = await _resolver.ResolveAsync(hosts).ConfigureAwait(false);
+                var found = await _resolver.ResolveAsync(hosts);
                 _addresses = hosts.Zip(found).Where(item => item.Second is not null).ToDictionary(item => item.First, item => item.Second!, StringComparer.Ordinal);
                 _names = null;
             }
 
-            await PauseAsync(ended, moved, hosts.Count > 0 ? AddressPace : Pace).ConfigureAwait(false);
+            await PauseAsync(ended, moved, hosts.Count > 0 ? AddressPace : Pace);
         }
     }
 

@@ -28,7 +28,7 @@ internal sealed class MomentSaving(Saving saving, BackupOrder order, string home
         {
             try
             {
-                if (await OnceAsync(cancel).ConfigureAwait(false) is { } outcome)
+                if (await OnceAsync(cancel) is { } outcome)
                 {
                     return outcome;
                 }
@@ -56,17 +56,17 @@ internal sealed class MomentSaving(Saving saving, BackupOrder order, string home
             Directory.CreateDirectory(copy);
             var before = SavedBefore.Read(order.Before);
             var tree = new TreeCopy(home, copy, DateTimeOffset.UtcNow, before?.Ended) { SavedIdentities = before?.Files ?? new HashSet<ulong>() };
-            if (await TakeAsync(tree, cancel).ConfigureAwait(false) is { } why)
+            if (await TakeAsync(tree, cancel) is { } why)
             {
                 return (null, why);
             }
 
             (files, var hasReusedIdentity) = tree.Identities();
             var parent = hasReusedIdentity ? null : before?.Copy;
-            saved = await saving.RunAsync(order with { Tags = [.. order.Tags, SavedCopy.OneMomentTag] }, copy, parent, cancel).ConfigureAwait(false);
+            saved = await saving.RunAsync(order with { Tags = [.. order.Tags, SavedCopy.OneMomentTag] }, copy, parent, cancel);
             if (tree.HasLeak())
             {
-                await saving.ForgetAsync(saved.Copy, cancel).ConfigureAwait(false);
+                await saving.ForgetAsync(saved.Copy, cancel);
                 return null;
             }
         }
@@ -100,7 +100,7 @@ internal sealed class MomentSaving(Saving saving, BackupOrder order, string home
                 tree.Update(isStill: false, cancel);
             }
 
-            why = await hold(stop => Task.Run(() => tree.Update(isStill: true, stop), stop), cancel).ConfigureAwait(false);
+            why = await hold(stop => Task.Run(() => tree.Update(isStill: true, stop), stop), cancel);
             if (why is null)
             {
                 break;

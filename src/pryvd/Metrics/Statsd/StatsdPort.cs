@@ -61,7 +61,7 @@ internal sealed class StatsdPort : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _socket.Dispose();
-        await _reading.ConfigureAwait(false);
+        await _reading;
     }
 
     private async Task ReadAsync()
@@ -74,11 +74,11 @@ internal sealed class StatsdPort : IAsyncDisposable
                 var window = Task.Delay(Window);
                 for (var read = 0; read < MostAtOnce; read++)
                 {
-                    var received = await _socket.ReceiveMessageFromAsync(buffer, SocketFlags.None, Anybody).ConfigureAwait(false);
+                    var received = await _socket.ReceiveMessageFromAsync(buffer, SocketFlags.None, Anybody);
                     Take(received.PacketInformation.Address.ToString(), Encoding.UTF8.GetString(buffer, 0, received.ReceivedBytes));
                 }
 
-                await window.ConfigureAwait(false);
+                await window;
             }
         }
         catch (Exception closed) when (closed is ObjectDisposedException or SocketException { SocketErrorCode: SocketError.OperationAborted })

@@ -40,14 +40,14 @@ internal static class Mail
                 client.ServerCertificateValidationCallback = (_, _, _, _) => true;
             }
 
-            await client.ConnectAsync(server.Host, server.Port, security, cancel).ConfigureAwait(false);
+            await client.ConnectAsync(server.Host, server.Port, security, cancel);
             if (setting.User.Length > 0)
             {
-                await client.AuthenticateAsync(setting.User, setting.Password, cancel).ConfigureAwait(false);
+                await client.AuthenticateAsync(setting.User, setting.Password, cancel);
             }
 
-            var said = await client.SendAsync(Message(setting, letter, node), cancel).ConfigureAwait(false);
-            await client.DisconnectAsync(true, cancel).ConfigureAwait(false);
+            var said = await client.SendAsync(Message(setting, letter, node), cancel);
+            await client.DisconnectAsync(true, cancel);
             if (client.Rejections.Count > 0)
             {
                 return new Answer(true, $"{server} rejected {string.Join("; ", client.Rejections)}. The other recipients got the mail");

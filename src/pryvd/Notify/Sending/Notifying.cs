@@ -49,9 +49,9 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
         while (!session.Ended.IsCompleted)
         {
             var moved = session.LeaderMoved;
-            await TryAsync(() => RoundAsync(sender)).ConfigureAwait(false);
+            await TryAsync(() => RoundAsync(sender));
             var pause = TimeSpan.FromTicks(Math.Max(Pace.Ticks, Rest * _looked.Ticks));
-            await Task.WhenAny([session.Ended, session.IsElected ? Task.Delay(pause) : moved, .. _lines.Values.Select(line => line.Sending).OfType<Task>()]).ConfigureAwait(false);
+            await Task.WhenAny([session.Ended, session.IsElected ? Task.Delay(pause) : moved, .. _lines.Values.Select(line => line.Sending).OfType<Task>()]);
         }
     }
 
@@ -62,7 +62,7 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
     {
         try
         {
-            await action().ConfigureAwait(false);
+            await action();
         }
         catch (Exception failure) when (failure is RpcException or NotLeaderException or Identity.IdentityException or Store.StoreException or TimeoutException)
         {
@@ -98,7 +98,7 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
 
         var state = session.Store.Read().State;
         var items = ReceiverSetting.In(state.Vars).ToList();
-        await ForgetAsync(state, items).ConfigureAwait(false);
+        await ForgetAsync(state, items);
         if (items.Count == 0)
         {
             return;
@@ -111,21 +111,21 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
         _looked = Stopwatch.GetElapsedTime(began);
         foreach (var item in items)
         {
-            await TryAsync(() => TellAsync(sender, item, state, silences, notices.Any(notice => notice.IsOutage && !Silence.Covers(silences, notice.Key)))).ConfigureAwait(false);
+            await TryAsync(() => TellAsync(sender, item, state, silences, notices.Any(notice => notice.IsOutage && !Silence.Covers(silences, notice.Key))));
         }
     }
 
     private async Task TellAsync(Sender sender, ExtraVar item, ClusterState state, IReadOnlyDictionary<string, long> silences, bool isDown)
     {
-        var line = await LineOfAsync(state, item).ConfigureAwait(false);
-        if (line is { Sending: null, Setting: { } setting } && await session.ReadIndexAsync().ConfigureAwait(false) is not null)
+        var line = await LineOfAsync(state, item);
+        if (line is { Sending: null, Setting: { } setting } && await session.ReadIndexAsync() is not null)
         {
             Begin(sender, line, setting, notice => setting.Wants(state, notice), key => Silence.Covers(silences, key), isDown);
         }
 
         if (line.Telling.ToRecord(Passed) is { } told)
         {
-            await ProposeAsync(Message(told)).ConfigureAwait(false);
+            await ProposeAsync(Message(told));
             line.Telling.Recorded(told);
         }
     }
@@ -143,7 +143,7 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
             return known;
         }
 
-        var (setting, problem) = await _receivers.TryOpenAsync(item, CancellationToken.None).ConfigureAwait(false);
+        var (setting, problem) = await _receivers.TryOpenAsync(item, CancellationToken.None);
         var telling = known?.Telling ?? new Telling(state.Told.GetValueOrDefault(name) ?? Told.Nothing(name));
         if ((known is not null && known.Version != item.Version) || (setting is not null && telling.Now.IsUnread))
         {
@@ -205,7 +205,7 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
         }
     }
 
-    private static async Task<(Answer, Letter?)> SendAsync(Func<Task<Answer>> send, Letter? letter = null) => (await Task.Run(send).ConfigureAwait(false), letter);
+    private static async Task<(Answer, Letter?)> SendAsync(Func<Task<Answer>> send, Letter? letter = null) => (await Task.Run(send), letter);
 
     private async Task ForgetAsync(ClusterState state, List<ExtraVar> items)
     {
@@ -217,7 +217,7 @@ internal sealed class Notifying(NodeHost host, MemberSession session, LeaderCall
 
         foreach (var name in state.Told.Keys.Except(names))
         {
-            await ProposeAsync(new RecordTold { Receiver = name, Removed = true }).ConfigureAwait(false);
+            await ProposeAsync(new RecordTold { Receiver = name, Removed = true });
         }
     }
 

@@ -18,9 +18,9 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
 
     public void Register()
     {
-        leader.Register<ListReceiversRequest, ListReceiversReply>("/pryv.v1.Receivers/ListReceivers", async (_, _, cancel) => await ListAsync(cancel).ConfigureAwait(false));
-        leader.Register<TestReceiverRequest, TestReceiverReply>("/pryv.v1.Receivers/TestReceiver", async (request, _, cancel) => await TestAsync(request.Name, cancel).ConfigureAwait(false));
-        leader.Register<SetSilenceRequest, SetSilenceReply>("/pryv.v1.Receivers/SetSilence", async (request, caller, _) => await SilenceAsync(request, caller).ConfigureAwait(false));
+        leader.Register<ListReceiversRequest, ListReceiversReply>("/pryv.v1.Receivers/ListReceivers", async (_, _, cancel) => await ListAsync(cancel));
+        leader.Register<TestReceiverRequest, TestReceiverReply>("/pryv.v1.Receivers/TestReceiver", async (request, _, cancel) => await TestAsync(request.Name, cancel));
+        leader.Register<SetSilenceRequest, SetSilenceReply>("/pryv.v1.Receivers/SetSilence", async (request, caller, _) => await SilenceAsync(request, caller));
     }
 
     private async Task<ListReceiversReply> ListAsync(CancellationToken cancel)
@@ -29,7 +29,7 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         var reply = new ListReceiversReply();
         foreach (var item in ReceiverSetting.In(state.Vars))
         {
-            var (setting, problem) = await _receivers.TryOpenAsync(item, cancel).ConfigureAwait(false);
+            var (setting, problem) = await _receivers.TryOpenAsync(item, cancel);
             var name = item.Name.Key[ReceiverSetting.Prefix.Length..];
             var told = state.Told.GetValueOrDefault(name) ?? Told.Nothing(name);
             var receiver = new Receiver { Name = name, Open = told.Open.Count, SentMs = told.SentMs, Problem = problem.Length > 0 ? problem : told.Problem };
@@ -55,13 +55,13 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
         var item = ReceiverSetting.In(state.Vars).FirstOrDefault(item => item.Name.Key == ReceiverSetting.Prefix + name)
             ?? throw Errors.NotFound($"There is no receiver '{Model.Clip.To(name, Model.Names.MaxName)}'; 'pryvd notify list' shows those that exist.");
         using var sender = new Sender(run);
-        var (setting, cluster) = (await _receivers.OpenAsync(item, cancel).ConfigureAwait(false), session.Identity.Cluster.ClusterName);
+        var (setting, cluster) = (await _receivers.OpenAsync(item, cancel), session.Identity.Cluster.ClusterName);
         var answer = setting.Form switch
         {
-            ReceiverForm.Alive => await sender.CallAsync(setting, Patience, cancel).ConfigureAwait(false),
+            ReceiverForm.Alive => await sender.CallAsync(setting, Patience, cancel),
             ReceiverForm.Alertmanager => await sender.AlertAsync(
-                setting, cluster, [new Notice(AlertCode.Test, $"receiver/{name}", "This is a test.")], _ => TimeSpan.Zero, DateTimeOffset.UtcNow, Patience, cancel).ConfigureAwait(false),
-            _ => await sender.SendAsync(setting, Letter.Test(cluster, session.NodeName), session.NodeName, Patience, cancel).ConfigureAwait(false),
+                setting, cluster, [new Notice(AlertCode.Test, $"receiver/{name}", "This is a test.")], _ => TimeSpan.Zero, DateTimeOffset.UtcNow, Patience, cancel),
+            _ => await sender.SendAsync(setting, Letter.Test(cluster, session.NodeName), session.NodeName, Patience, cancel),
         };
         return new TestReceiverReply { Delivered = answer.IsDone, Answer = answer.Text, Node = session.NodeName };
     }
@@ -100,7 +100,7 @@ internal sealed class ReceiverCalls(NodeHost host, LeaderCalls leader, RunComman
 
         var envelope = RequestIds.Envelope("", caller, "messages");
         envelope.SetVars = new SetVars { Writes = { new VarWrite { Scope = "cluster", Key = Silence.Key, Json = ByteString.CopyFromUtf8(Silence.Text(silences)) } } };
-        await LeaderCalls.ProposeAsync(session, envelope).ConfigureAwait(false);
+        await LeaderCalls.ProposeAsync(session, envelope);
         return new SetSilenceReply { UntilMs = Math.Max(untilMs, silences.GetValueOrDefault(Silence.Everything)) };
     }
 

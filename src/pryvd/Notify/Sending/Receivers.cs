@@ -21,7 +21,7 @@ internal sealed class Receivers(NodeHost host, LeaderCalls leader)
     {
         try
         {
-            return (await OpenAsync(item, cancel).ConfigureAwait(false), "");
+            return (await OpenAsync(item, cancel), "");
         }
         catch (Exception failure) when (failure is RpcException or IdentityException or JsonException && !cancel.IsCancellationRequested)
         {
@@ -34,7 +34,7 @@ internal sealed class Receivers(NodeHost host, LeaderCalls leader)
     public async Task<ReceiverSetting> OpenAsync(ExtraVar item, CancellationToken cancel)
     {
         var json = item.IsSecret
-            ? (await _opening.OpenAsync([item], new Actor(host.RequireSession().NodeName, -1, 0), DateTime.UtcNow + Patience, cancel).ConfigureAwait(false))[0]
+            ? (await _opening.OpenAsync([item], new Actor(host.RequireSession().NodeName, -1, 0), DateTime.UtcNow + Patience, cancel))[0]
             : item.Json;
         if (ReceiverJson.Problem(json) is { } wrong)
         {

@@ -46,7 +46,7 @@ internal sealed class Sender(RunCommand run) : IDisposable
         limit.CancelAfter(patience);
         try
         {
-            return (await send(limit.Token).ConfigureAwait(false)).For(to);
+            return (await send(limit.Token)).For(to);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
@@ -63,10 +63,10 @@ internal sealed class Sender(RunCommand run) : IDisposable
     {
         using (request)
         {
-            using var answer = await _http.Value.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel).ConfigureAwait(false);
-            await using var body = await answer.Content.ReadAsStreamAsync(cancel).ConfigureAwait(false);
+            using var answer = await _http.Value.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel);
+            await using var body = await answer.Content.ReadAsStreamAsync(cancel);
             var buffer = new byte[MostOfAnswer];
-            var length = await body.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancel).ConfigureAwait(false);
+            var length = await body.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancel);
             var said = System.Text.Encoding.UTF8.GetString(buffer, 0, length).Trim();
             return new Answer(answer.IsSuccessStatusCode && isErrorBody?.Invoke(said) != true, $"{request.RequestUri!.Host} answered {(int)answer.StatusCode} {answer.ReasonPhrase}{(answer.Headers.Location is null ? "" : ", a redirect: configure the address that it redirects to")}{(said.Length > 0 ? $": {said}" : "")}");
         }
@@ -79,7 +79,7 @@ internal sealed class Sender(RunCommand run) : IDisposable
     {
         var filled = to.Arguments.Select(argument => WebForms.Fill(argument, letter)).ToList();
         string[] command = [to.To, .. filled, .. filled.SequenceEqual(to.Arguments) ? [letter.Text] : (string[])[]];
-        var (output, problem) = await run([.. command.Select(word => Model.Clip.To(word, MostOfArgument))], patience, MostOfAnswer, cancel).ConfigureAwait(false);
+        var (output, problem) = await run([.. command.Select(word => Model.Clip.To(word, MostOfArgument))], patience, MostOfAnswer, cancel);
         return new Answer(problem is null, $"{to.To} {problem ?? "exited with code 0"}{(output.Trim().Length > 0 ? $": {output.Trim()}" : "")}");
     }
 }

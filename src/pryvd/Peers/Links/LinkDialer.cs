@@ -28,10 +28,10 @@ internal static class LinkDialer
             DeadPeers.NoticeSoon(socket);
             PeerRoutes.PreferLasting(socket);
             var target = new Uri($"https://{address}");
-            await socket.ConnectAsync(EndPointOf(target), patience.Token).ConfigureAwait(false);
+            await socket.ConnectAsync(EndPointOf(target), patience.Token);
             stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
             tls.TargetHost = target.DnsSafeHost;
-            await stream.AuthenticateAsClientAsync(tls, patience.Token).ConfigureAwait(false);
+            await stream.AuthenticateAsClientAsync(tls, patience.Token);
             return tls.ApplicationProtocols!.Contains(stream.NegotiatedApplicationProtocol)
                 ? (stream, SourceOf(socket))
                 : throw new AuthenticationException($"it does not support {tls.ApplicationProtocols[0]}; it may run another version");

@@ -10,7 +10,7 @@ internal static class LinkQuestion
     /// <exception cref="IOException">The other side closed the connection without answering.</exception>
     public static async Task<LinkAnswer> AskAsync(Stream stream, LinkOpening question, CancellationToken cancel)
     {
-        await stream.WriteAsync(LinkRecords.Of(question), cancel).ConfigureAwait(false);
-        return LinkAnswer.Parser.ParseFrom(await LinkRecords.FirstAsync(LinkRecords.ReaderOf(stream, bufferBytes: 256), LinkRecords.MaxAnswerBytes, cancel).ConfigureAwait(false));
+        await stream.WriteAsync(LinkRecords.Of(question), cancel);
+        return LinkAnswer.Parser.ParseFrom(await LinkRecords.FirstAsync(LinkRecords.ReaderOf(stream, bufferBytes: 256), LinkRecords.MaxAnswerBytes, cancel));
     }
 }

@@ -44,11 +44,11 @@ internal static class LinkRecords
     {
         for (var isEnded = false; !isEnded;)
         {
-            var read = await from.ReadAsync(over).ConfigureAwait(false);
+            var read = await from.ReadAsync(over);
             var rest = read.Buffer;
             try
             {
-                rest = await take(rest).ConfigureAwait(false);
+                rest = await take(rest);
             }
             finally
             {
@@ -66,7 +66,7 @@ internal static class LinkRecords
     {
         while (true)
         {
-            var read = await from.ReadAsync(cancel).ConfigureAwait(false);
+            var read = await from.ReadAsync(cancel);
             var received = read.Buffer;
             var examined = received.End;
             try

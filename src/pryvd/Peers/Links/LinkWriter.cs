@@ -63,7 +63,7 @@ internal sealed class LinkWriter<T>(Stream stream, ChannelReader<T> waiting, Act
         var batch = TakeBatch();
         if (!batch.IsEmpty)
         {
-            await stream.WriteAsync(batch).ConfigureAwait(false);
+            await stream.WriteAsync(batch);
         }
 
         return !batch.IsEmpty;
@@ -74,7 +74,7 @@ internal sealed class LinkWriter<T>(Stream stream, ChannelReader<T> waiting, Act
     {
         try
         {
-            await writing.ConfigureAwait(false);
+            await writing;
         }
         catch (Exception failure)
         {

@@ -20,10 +20,10 @@ public sealed record OpenLink(Stream Stream, CancellationToken IsOver, IPAddress
         using var over = CancellationTokenSource.CreateLinkedTokenSource(stop, IsOver);
         var reading = LinkRecords.ReadAsync(answers, TakeAll, over.Token);
         writer.Pump();
-        var ended = await Task.WhenAny(reading, writer.Broken).ConfigureAwait(false);
-        await over.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAny(reading).ConfigureAwait(false);
-        await ended.ConfigureAwait(false);
+        var ended = await Task.WhenAny(reading, writer.Broken);
+        await over.CancelAsync();
+        await Task.WhenAny(reading);
+        await ended;
         throw new IOException("the node closed the link");
 
         ValueTask<ReadOnlySequence<byte>> TakeAll(ReadOnlySequence<byte> received)

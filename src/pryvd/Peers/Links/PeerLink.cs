@@ -70,8 +70,8 @@ internal sealed class PeerLink : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(false);
+        await _stop.CancelAsync();
+        await _running;
         _stop.Dispose();
     }
 
@@ -82,8 +82,8 @@ internal sealed class PeerLink : IAsyncDisposable
         {
             try
             {
-                await WaitForMessageAsync().ConfigureAwait(false);
-                await StreamAsync().ConfigureAwait(false);
+                await WaitForMessageAsync();
+                await StreamAsync();
             }
             catch (Exception failure)
             {
@@ -94,28 +94,28 @@ internal sealed class PeerLink : IAsyncDisposable
             (pause, _hasLasted) = (_hasLasted ? FirstPause : pause, false);
             if (!_stop.IsCancellationRequested)
             {
-                var wasCalled = await PauseAsync(pause).ConfigureAwait(false);
+                var wasCalled = await PauseAsync(pause);
                 var doubled = pause * 2 < LongestPause ? pause * 2 : LongestPause;
                 pause = wasCalled ? FirstPause : doubled;
             }
         }
     }
 
-    private async Task WaitForMessageAsync() => await _queue.Reader.WaitToReadAsync(_stop.Token).ConfigureAwait(false);
+    private async Task WaitForMessageAsync() => await _queue.Reader.WaitToReadAsync(_stop.Token);
 
     /// <summary>Sends until the connection breaks or the other side rejects it.</summary>
     private async Task StreamAsync()
     {
-        var link = await _dial(_stop.Token).ConfigureAwait(false);
+        var link = await _dial(_stop.Token);
         await using var stream = link.Stream;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, link.IsOver);
         var connection = new Connection(new LinkWriter<Message>(stream, _queue.Reader, NewMessageWriter()), new LinkPulse(_clock.GetTimestamp()));
         var lasting = LastAsync(ended.Token);
         try
         {
-            await stream.WriteAsync(LinkRecords.Of(_opening(link)), ended.Token).ConfigureAwait(false);
+            await stream.WriteAsync(LinkRecords.Of(_opening(link)), ended.Token);
             _connection = connection;
-            await link.UseAsync(connection.Writer, LinkRecords.ReaderOf(stream, bufferBytes: 256), LinkRecords.MaxAnswerBytes, record => Take(record, connection.Pulse), _stop.Token).ConfigureAwait(false);
+            await link.UseAsync(connection.Writer, LinkRecords.ReaderOf(stream, bufferBytes: 256), LinkRecords.MaxAnswerBytes, record => Take(record, connection.Pulse), _stop.Token);
         }
         catch (OperationCanceledException) when (link.IsOver.IsCancellationRequested)
         {
@@ -124,15 +124,15 @@ internal sealed class PeerLink : IAsyncDisposable
         finally
         {
             _connection = null;
-            await ended.CancelAsync().ConfigureAwait(false);
-            await lasting.ConfigureAwait(false);
+            await ended.CancelAsync();
+            await lasting;
         }
     }
 
     /// <summary>A rejection comes immediately, so a connection that is still open after a second was accepted.</summary>
     private async Task LastAsync(CancellationToken ended)
     {
-        await Task.WhenAny(Task.Delay(Moment, _clock, ended)).ConfigureAwait(false);
+        await Task.WhenAny(Task.Delay(Moment, _clock, ended));
         if (!ended.IsCancellationRequested)
         {
             _hasLasted = true;
@@ -174,10 +174,10 @@ internal sealed class PeerLink : IAsyncDisposable
     private async Task<bool> PauseAsync(TimeSpan pause)
     {
         using var over = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-        await Task.WhenAny(Task.Delay(FirstPause, _clock, over.Token)).ConfigureAwait(false);
+        await Task.WhenAny(Task.Delay(FirstPause, _clock, over.Token));
         var called = _called.Task;
-        await Task.WhenAny(Task.Delay(pause - FirstPause, _clock, over.Token), called).ConfigureAwait(false);
-        await over.CancelAsync().ConfigureAwait(false);
+        await Task.WhenAny(Task.Delay(pause - FirstPause, _clock, over.Token), called);
+        await over.CancelAsync();
         if (!called.IsCompleted)
         {
             return false;

@@ -151,7 +151,7 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
             (links, _links) = (_links, ImmutableDictionary<MemberId, Links>.Empty);
         }
 
-        await Task.WhenAll(links.Values.Select(CloseAsync)).ConfigureAwait(false);
+        await Task.WhenAll(links.Values.Select(CloseAsync));
     }
 
     private Links Open(Member member)
@@ -200,8 +200,8 @@ public sealed class PeerTransport : ITransport, IAsyncDisposable
 
     private static async Task CloseAsync(Links links)
     {
-        await links.Control.DisposeAsync().ConfigureAwait(false);
-        await links.Bulk.DisposeAsync().ConfigureAwait(false);
+        await links.Control.DisposeAsync();
+        await links.Bulk.DisposeAsync();
     }
 
     private sealed record Links(string Node, string Address, PeerLink Control, PeerLink Bulk);

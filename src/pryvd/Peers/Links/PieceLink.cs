@@ -51,8 +51,8 @@ internal sealed class PieceReader(Func<CancellationToken, Task<Stream>> from) : 
 
     public async Task<bool> MoveNext(CancellationToken cancellationToken)
     {
-        var stream = await from(cancellationToken).ConfigureAwait(false);
-        if (_isOver || await stream.ReadAtLeastAsync(_buffer.AsMemory(0, PieceLink.HeaderBytes), PieceLink.HeaderBytes, throwOnEndOfStream: false, cancellationToken).ConfigureAwait(false) < PieceLink.HeaderBytes)
+        var stream = await from(cancellationToken);
+        if (_isOver || await stream.ReadAtLeastAsync(_buffer.AsMemory(0, PieceLink.HeaderBytes), PieceLink.HeaderBytes, throwOnEndOfStream: false, cancellationToken) < PieceLink.HeaderBytes)
         {
             return _isOver ? false : throw new RpcException(new Status(StatusCode.Unavailable, "the connection was lost"));
         }
@@ -64,7 +64,7 @@ internal sealed class PieceReader(Func<CancellationToken, Task<Stream>> from) : 
         }
 
         _buffer = _buffer.Length < length ? new byte[length] : _buffer;
-        await stream.ReadExactlyAsync(_buffer.AsMemory(0, length), cancellationToken).ConfigureAwait(false);
+        await stream.ReadExactlyAsync(_buffer.AsMemory(0, length), cancellationToken);
         return Take(kind, _buffer.AsMemory(0, length));
     }
 
@@ -107,8 +107,8 @@ internal sealed class PieceWriter(Func<CancellationToken, Task<Stream>> to) : IC
 
     private async Task SendAsync(byte[] frame, CancellationToken cancel)
     {
-        var stream = await to(cancel).ConfigureAwait(false);
-        await stream.WriteAsync(frame, cancel).ConfigureAwait(false);
-        await stream.FlushAsync(cancel).ConfigureAwait(false);
+        var stream = await to(cancel);
+        await stream.WriteAsync(frame, cancel);
+        await stream.FlushAsync(cancel);
     }
 }

@@ -61,13 +61,13 @@ public sealed class OwnAddress(DaemonOptions options, TimeProvider clock)
             return;
         }
 
-        if (options.Advertise is { } advertise && await _ownNames.ResolveAsync([$"{advertise}"]).ConfigureAwait(false) is [{ } own] && PeerRoutes.IsOwn(own))
+        if (options.Advertise is { } advertise && await _ownNames.ResolveAsync([$"{advertise}"]) is [{ } own] && PeerRoutes.IsOwn(own))
         {
             _found = own;
             return;
         }
 
-        var known = await _names.ResolveAsync([.. peers.Take(PeersAsked)]).ConfigureAwait(false);
+        var known = await _names.ResolveAsync([.. peers.Take(PeersAsked)]);
         if (known.Count > 0 || IsToBeListed())
         {
             _found = AddressChoice.Among(_found, [.. known.Select(SourceFor)], Own);

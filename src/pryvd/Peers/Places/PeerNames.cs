@@ -23,7 +23,7 @@ internal sealed class PeerNames(TimeProvider clock)
         {
             now[host] = _known.TryGetValue(host, out var known) && clock.GetElapsedTime(known.At) < Lasting
                 ? known
-                : (clock.GetTimestamp(), await ResolveAsync(host).ConfigureAwait(false));
+                : (clock.GetTimestamp(), await ResolveAsync(host));
         }
 
         _known = now;
@@ -40,7 +40,7 @@ internal sealed class PeerNames(TimeProvider clock)
         try
         {
             // Debian's /etc/hosts maps the machine's own name to 127.0.1.1, ahead of its real address.
-            return (await Dns.GetHostAddressesAsync(host).ConfigureAwait(false)).OrderBy(IPAddress.IsLoopback).FirstOrDefault();
+            return (await Dns.GetHostAddressesAsync(host)).OrderBy(IPAddress.IsLoopback).FirstOrDefault();
         }
         catch (Exception unknown) when (unknown is SocketException or ArgumentException)
         {

@@ -64,7 +64,7 @@ public sealed class Whereabouts
         {
             try
             {
-                var answered = await dial(address).ConfigureAwait(false);
+                var answered = await dial(address);
                 Put(node, recorded, [address]);
                 return answered;
             }

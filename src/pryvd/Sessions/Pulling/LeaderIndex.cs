@@ -31,7 +31,7 @@ internal static class LeaderIndex
                 Request = new ReadIndexRequest().ToByteString(),
                 Actor = ActorMessage.Of(new Model.Actor(session.NodeName, -1, 0)),
             };
-            var reply = await session.Forwarding.CallAsync(leader, request, CallPatience.For(Patience, session.LeaderMoved, stop)).ConfigureAwait(false);
+            var reply = await session.Forwarding.CallAsync(leader, request, CallPatience.For(Patience, session.LeaderMoved, stop));
             return reply.Status == (int)StatusCode.OK ? new LogIndex(ReadIndexReply.Parser.ParseFrom(reply.Reply).Index) : null;
         }
         catch (Exception failure) when (failure is RpcException or TimeoutException or OperationCanceledException)

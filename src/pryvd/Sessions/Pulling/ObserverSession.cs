@@ -88,12 +88,12 @@ public sealed class ObserverSession : ClusterSession
     /// <exception cref="SessionException">This machine is a clone of the node, or its disk is an older copy.</exception>
     public static async Task<ObserverSession> StartAsync(SessionParts parts, Epoch epoch, CancellationToken stop)
     {
-        var store = await parts.OpenStateAsync().ConfigureAwait(false);
+        var store = await parts.OpenStateAsync();
         try
         {
             var self = store.Read().State.Nodes.Find(new Model.NodeId(parts.Identity.Cluster.NodeId)) is { } node ? new Member(MemberId.None, node.Id.Value, node.Address, MemberRole.Learner) : null;
             var known = ConfigurationCodec.Decode(store.Configuration).All;
-            var had = await StartCheck.RunAsync(new LogIdentity(Guid.ParseExact(parts.Identity.Cluster.ClusterId, "N"), MemberId.None, epoch), self is null ? known : known.Add(self), parts, stop).ConfigureAwait(false);
+            var had = await StartCheck.RunAsync(new LogIdentity(Guid.ParseExact(parts.Identity.Cluster.ClusterId, "N"), MemberId.None, epoch), self is null ? known : known.Add(self), parts, stop);
             if (had > LogIndex.Zero && parts.Counted.Starts > 0)
             {
                 throw SessionException.OfOldDisk(parts.Folder, store.Read().State);
@@ -110,12 +110,12 @@ public sealed class ObserverSession : ClusterSession
 
     public override async Task<LogIndex?> ReadIndexAsync()
     {
-        if (await _reads.NextAsync().ConfigureAwait(false) is not { } index)
+        if (await _reads.NextAsync() is not { } index)
         {
             return null;
         }
 
-        await Store.WaitAppliedAsync(index, _stop.Token).ConfigureAwait(false);
+        await Store.WaitAppliedAsync(index, _stop.Token);
         return Store.Applied;
     }
 
@@ -171,7 +171,7 @@ public sealed class ObserverSession : ClusterSession
         Stop();
 
         // The pull task may have been waiting for free disk space and failed when that wait was aborted.
-        await Task.WhenAny(_pulling).ConfigureAwait(false);
+        await Task.WhenAny(_pulling);
         _stop.Dispose();
     }
 }

@@ -20,13 +20,13 @@ internal sealed class PullCopies(StateStore store, string folder) : IDisposable
     /// <summary>Opens the cached snapshot if it is still usable, or creates and opens a new one.</summary>
     public async Task<(PullCopy Copy, FileStream Content)> TakeAsync(Func<LogIndex, bool> goesOn, CancellationToken cancel)
     {
-        await _making.WaitAsync(cancel).ConfigureAwait(false);
+        await _making.WaitAsync(cancel);
         try
         {
             if (_current is null || !goesOn(_current.Position.Index))
             {
                 Forget();
-                _current = await Task.Run(() => Make(cancel), cancel).ConfigureAwait(false);
+                _current = await Task.Run(() => Make(cancel), cancel);
             }
 
             return (_current, _current.Open());

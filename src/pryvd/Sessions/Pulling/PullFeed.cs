@@ -17,7 +17,7 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
 
     public async Task RunAsync()
     {
-        await SendAsync(new PullFrame()).ConfigureAwait(false);
+        await SendAsync(new PullFrame());
         while (true)
         {
             if (session.Ended.IsCompleted)
@@ -28,15 +28,15 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
             var entries = Next();
             if (entries is null)
             {
-                await SendSnapshotAsync().ConfigureAwait(false);
+                await SendSnapshotAsync();
             }
             else if (entries.Count > 0)
             {
-                await SendAsync(entries).ConfigureAwait(false);
+                await SendAsync(entries);
             }
             else
             {
-                await WaitAsync().ConfigureAwait(false);
+                await WaitAsync();
             }
         }
     }
@@ -64,20 +64,20 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
             Kind = (uint)e.Kind,
             Data = UnsafeByteOperations.UnsafeWrap(e.Data),
         }));
-        await SendAsync(new PullFrame { Entries = pulled }).ConfigureAwait(false);
+        await SendAsync(new PullFrame { Entries = pulled });
         _sent = entries[^1].Index;
     }
 
     private async Task SendSnapshotAsync()
     {
-        if (!await session.Copies.Sending.WaitAsync(TimeSpan.Zero, cancel).ConfigureAwait(false))
+        if (!await session.Copies.Sending.WaitAsync(TimeSpan.Zero, cancel))
         {
             throw new RpcException(new Status(StatusCode.ResourceExhausted, $"Node {session.NodeName} is already sending the maximum number of snapshots; try another node, or retry later."));
         }
 
         try
         {
-            await SendCopyAsync().ConfigureAwait(false);
+            await SendCopyAsync();
         }
         finally
         {
@@ -88,15 +88,15 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
     private async Task SendCopyAsync()
     {
         var (copy, content) = await session.Copies
-            .TakeAsync(index => index > _sent && (index >= session.Store.Applied || session.ReadApplied(index, 0) is not null), cancel).ConfigureAwait(false);
+            .TakeAsync(index => index > _sent && (index >= session.Store.Applied || session.ReadApplied(index, 0) is not null), cancel);
         await using var open = content;
         var offset = copy.Id == request.SnapshotId ? Math.Clamp(request.SnapshotOffset, 0, copy.Size) : 0;
         content.Seek(offset, SeekOrigin.Begin);
         var buffer = new byte[PullLimits.ChunkBytes];
         do
         {
-            var length = await content.ReadAtLeastAsync(buffer, (int)Math.Min(buffer.Length, copy.Size - offset), throwOnEndOfStream: true, cancel).ConfigureAwait(false);
-            await SendAsync(new PullFrame { Snapshot = Piece(copy, offset, buffer.AsSpan(0, length)) }).ConfigureAwait(false);
+            var length = await content.ReadAtLeastAsync(buffer, (int)Math.Min(buffer.Length, copy.Size - offset), throwOnEndOfStream: true, cancel);
+            await SendAsync(new PullFrame { Snapshot = Piece(copy, offset, buffer.AsSpan(0, length)) });
             offset += length;
         }
         while (offset < copy.Size);
@@ -119,17 +119,17 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
     {
         _more ??= session.Store.WaitAppliedAsync(_sent.Next(), cancel);
         using var woken = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        var first = await Task.WhenAny(_more, _moved, session.Ended, Task.Delay(PullLimits.Heartbeat, woken.Token)).ConfigureAwait(false);
-        await woken.CancelAsync().ConfigureAwait(false);
+        var first = await Task.WhenAny(_more, _moved, session.Ended, Task.Delay(PullLimits.Heartbeat, woken.Token));
+        await woken.CancelAsync();
         cancel.ThrowIfCancellationRequested();
         if (first == _more)
         {
             _more = null;
-            await first.ConfigureAwait(false);
+            await first;
         }
         else
         {
-            await SendAsync(new PullFrame()).ConfigureAwait(false);
+            await SendAsync(new PullFrame());
         }
     }
 
@@ -142,7 +142,7 @@ internal sealed class PullFeed(ClusterSession session, PullRequest request, ISer
         frame.Standing = Standings.Of(session);
         try
         {
-            await stream.WriteAsync(frame, cancel).WaitAsync(PullLimits.Patience, cancel).ConfigureAwait(false);
+            await stream.WriteAsync(frame, cancel).WaitAsync(PullLimits.Patience, cancel);
         }
         catch (TimeoutException)
         {

@@ -15,7 +15,7 @@ internal static class PullServer
     {
         if (request.Epoch < session.Epoch.Value)
         {
-            await stream.WriteAsync(new PullFrame { NewerEpoch = session.Epoch.Value, Standing = Standings.Of(session) }, cancel).ConfigureAwait(false);
+            await stream.WriteAsync(new PullFrame { NewerEpoch = session.Epoch.Value, Standing = Standings.Of(session) }, cancel);
             return;
         }
 
@@ -30,7 +30,7 @@ internal static class PullServer
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancel, slot.Ended);
         try
         {
-            await new PullFeed(session, request, stream, check, ended.Token).RunAsync().ConfigureAwait(false);
+            await new PullFeed(session, request, stream, check, ended.Token).RunAsync();
         }
         catch (OperationCanceledException) when (slot.Ended.IsCancellationRequested && !cancel.IsCancellationRequested)
         {

@@ -75,7 +75,7 @@ internal sealed class PullSlots
             }
         }
 
-        await _empty.Task.ConfigureAwait(false);
+        await _empty.Task;
     }
 
     private void Release(Slot slot)

@@ -27,7 +27,7 @@ internal sealed class PullStream(ObserverSession session, TreeNode upstream, boo
         var isFirst = true;
         try
         {
-            while (await call.ResponseStream.MoveNext(patience.Token).ConfigureAwait(false))
+            while (await call.ResponseStream.MoveNext(patience.Token))
             {
                 patience.CancelAfter(Timeout.InfiniteTimeSpan);
                 if (!Take(call.ResponseStream.Current))

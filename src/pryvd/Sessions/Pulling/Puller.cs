@@ -26,11 +26,11 @@ internal sealed class Puller(ObserverSession session, CancellationToken stop)
                 var (upstream, wait) = _choice.Next(planned ? candidates : [.. candidates, .. _told], Now);
                 if (upstream is null)
                 {
-                    await Task.Delay(wait, stop).ConfigureAwait(false);
+                    await Task.Delay(wait, stop);
                 }
                 else
                 {
-                    await FollowAsync(upstream, planned).ConfigureAwait(false);
+                    await FollowAsync(upstream, planned);
                 }
             }
             catch (Exception) when (stop.IsCancellationRequested)
@@ -51,7 +51,7 @@ internal sealed class Puller(ObserverSession session, CancellationToken stop)
     {
         try
         {
-            await new PullStream(session, upstream, planned, _intake, () => HasBetter(upstream)).RunAsync(() => Served(upstream), stop).ConfigureAwait(false);
+            await new PullStream(session, upstream, planned, _intake, () => HasBetter(upstream)).RunAsync(() => Served(upstream), stop);
             session.Parts.Logger.LogDebug("A better upstream than {Upstream} may be available", upstream.Address);
         }
         catch (Exception failure) when (failure is RpcException or IOException or InvalidOperationException && !stop.IsCancellationRequested)

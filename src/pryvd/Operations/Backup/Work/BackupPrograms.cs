@@ -45,16 +45,16 @@ internal sealed class BackupPrograms(AgentParts parts, JobProcess processes)
     {
         var end = await processes.RunAsync(ask, async plain =>
         {
-            var ready = await prepare(cancel).ConfigureAwait(false);
-            var (command, environment) = await OfAsync(ready.Order, cancel).ConfigureAwait(false);
+            var ready = await prepare(cancel);
+            var (command, environment) = await OfAsync(ready.Order, cancel);
             return plain with
             {
                 Command = command,
                 Environment = plain.Environment.Concat(environment).Concat(ready.Around is null ? [] : [ready.Around.ToVariable()]).DistinctBy(item => item.Key).ToDictionary(StringComparer.Ordinal),
                 WorkingDirectory = ready.Folder,
             };
-        }, cancel).ConfigureAwait(false);
-        var said = end.ExitCode is null ? "" : await LastLine.OfAsync(parts.Self.Paths.LogsOf(JobWork.RunOf(ask.Job.Id)), ask.Over).ConfigureAwait(false);
+        }, cancel);
+        var said = end.ExitCode is null ? "" : await LastLine.OfAsync(parts.Self.Paths.LogsOf(JobWork.RunOf(ask.Job.Id)), ask.Over);
         if (said.Length == 0)
         {
             return JobProcess.Told(end);
@@ -67,7 +67,7 @@ internal sealed class BackupPrograms(AgentParts parts, JobProcess processes)
     /// <exception cref="WorkException">No backup repository is set.</exception>
     public async Task<(IReadOnlyList<string> Command, IReadOnlyDictionary<string, string> Environment)> OfAsync(BackupOrder order, CancellationToken cancel)
     {
-        var repository = await OpenAsync(cancel).ConfigureAwait(false);
+        var repository = await OpenAsync(cancel);
         var environment = new Dictionary<string, string>(repository.Environment, StringComparer.Ordinal) { [BackupOrder.Variable] = (order with { Options = repository.Options, TimeMs = parts.Session.Time.NowMs }).ToJson() };
         return ([.. GuardLauncher.OwnProgram, BackupOrder.Verb], environment);
     }
@@ -86,7 +86,7 @@ internal sealed class BackupPrograms(AgentParts parts, JobProcess processes)
         var environment = new Dictionary<string, string>(GuardLauncher.OwnEnvironment, StringComparer.Ordinal);
         foreach (var (name, item) in BackupSettings.Environment(vars))
         {
-            environment[name] = ExtraVar.Bare(item.IsSecret ? await parts.Secrets.OpenAsync(item, cancel).ConfigureAwait(false) : item.Json);
+            environment[name] = ExtraVar.Bare(item.IsSecret ? await parts.Secrets.OpenAsync(item, cancel) : item.Json);
         }
 
         return Places.Open(settings.To, environment, settings.Rate, parts.Self.Name, $"{string.Join(' ', GuardLauncher.OwnProgram)} stream --socket {parts.Self.Socket}");

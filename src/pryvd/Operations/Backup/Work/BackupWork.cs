@@ -55,8 +55,8 @@ internal sealed class BackupWork(AgentParts parts, BackupPrograms programs)
 
         // Writes must be thawed whatever the outcome.
         await ((Task)saving).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        var problem = await EndAsync(ask).ConfigureAwait(false);
-        return problem is null ? await saving.ConfigureAwait(false) : throw new WorkException($"{(saving.IsCompletedSuccessfully ? await saving.ConfigureAwait(false) : saving.Exception?.InnerException?.Message ?? "it was cancelled")}; {problem}");
+        var problem = await EndAsync(ask);
+        return problem is null ? await saving : throw new WorkException($"{(saving.IsCompletedSuccessfully ? await saving : saving.Exception?.InnerException?.Message ?? "it was cancelled")}; {problem}");
     }
 
     /// <summary>Deletes temporary files and thaws writes. Returns an error message, or null.</summary>
@@ -68,7 +68,7 @@ internal sealed class BackupWork(AgentParts parts, BackupPrograms programs)
             CopyStore.Delete(StateFolder);
         }
 
-        return programs.FindHeld(ask.Work.Command) is { } held ? await _writes.LetGoAsync(held, ask.Over).ConfigureAwait(false) : null;
+        return programs.FindHeld(ask.Work.Command) is { } held ? await _writes.LetGoAsync(held, ask.Over) : null;
     }
 
     private Task<string> TidyAsync(WorkAsk ask, CancellationToken cancel)
@@ -88,13 +88,13 @@ internal sealed class BackupWork(AgentParts parts, BackupPrograms programs)
         }
 
         var order = programs.Saving(held.Instance.First.ToString(), held.Generation, ".");
-        if (await _copies.PrepareAsync(job, held, cancel).ConfigureAwait(false) is { } copy)
+        if (await _copies.PrepareAsync(job, held, cancel) is { } copy)
         {
             return new SaveOrder(copy.Folder, order) { Around = copy.Hooks };
         }
 
         var moment = TimeSpan.FromMilliseconds(parts.Session.Store.Read().State.Settings.HoldMs);
-        return await _writes.PrepareAsync(held, moment, cancel).ConfigureAwait(false) is { } around
+        return await _writes.PrepareAsync(held, moment, cancel) is { } around
             ? new SaveOrder(home, order with { Beside = parts.Self.Paths.Arriving(held.Instance, job), Before = parts.Self.Paths.SavedBefore(held.Instance), IsWritten = around.Before is null }) { Around = around }
             : new SaveOrder(home, order);
     }
@@ -106,7 +106,7 @@ internal sealed class BackupWork(AgentParts parts, BackupPrograms programs)
         var file = $"{StateFolder}/{SavedCopy.StateFile}";
         File.Delete(file);
         RequireRoom();
-        await Task.Run(() => parts.Session.Store.SaveSnapshot(file, cancel), cancel).ConfigureAwait(false);
+        await Task.Run(() => parts.Session.Store.SaveSnapshot(file, cancel), cancel);
         return new SaveOrder(parts.Self.Paths.Data, programs.Saving(SavedCopy.ClusterSubject, 0, Path.GetRelativePath(parts.Self.Paths.Data, file), Path.GetFileName(parts.Self.Paths.Artifacts)));
     }
 

@@ -31,16 +31,16 @@ internal sealed class HeldWrites(AgentPaths paths, HookRunner hooks, IDriver dri
     /// <exception cref="WorkException">A hook could not be prepared.</exception>
     public async Task<SaveHooks?> PrepareAsync(Assignment order, TimeSpan moment, CancellationToken cancel)
     {
-        if (!await RunsAsync(order, HookNames.Freeze, cancel).ConfigureAwait(false))
+        if (!await RunsAsync(order, HookNames.Freeze, cancel))
         {
-            return (await driver.ListAsync(cancel).ConfigureAwait(false)).Any(run => run.Instance.Whole == order.Instance && run.End is null)
+            return (await driver.ListAsync(cancel)).Any(run => run.Instance.Whole == order.Instance && run.End is null)
                 ? new SaveHooks($"{order.Instance}", paths.Data, null) { Moment = moment } : null;
         }
 
         try
         {
-            var freeze = ReadyHook.Of(HookNames.Freeze, await hooks.PrepareAsync(order, HookNames.Freeze, HookRunner.NoMore, cancel).ConfigureAwait(false));
-            var thaw = order.Spec.Hooks.ContainsKey(HookNames.Thaw) ? ReadyHook.Of(HookNames.Thaw, await hooks.PrepareAsync(order, HookNames.Thaw, HookRunner.NoMore, cancel).ConfigureAwait(false)) : null;
+            var freeze = ReadyHook.Of(HookNames.Freeze, await hooks.PrepareAsync(order, HookNames.Freeze, HookRunner.NoMore, cancel));
+            var thaw = order.Spec.Hooks.ContainsKey(HookNames.Thaw) ? ReadyHook.Of(HookNames.Thaw, await hooks.PrepareAsync(order, HookNames.Thaw, HookRunner.NoMore, cancel)) : null;
             _notes.Write(order.Instance);
             return new SaveHooks($"{order.Instance}", paths.Data, freeze) { After = thaw, Note = _notes.FileOf(order.Instance), Longest = Longest, Moment = moment };
         }
@@ -58,12 +58,12 @@ internal sealed class HeldWrites(AgentPaths paths, HookRunner hooks, IDriver dri
     public async Task<string?> LetGoAsync(Assignment order, CancellationToken cancel)
     {
         var hasHook = order.Spec.Hooks.ContainsKey(HookNames.Thaw);
-        if (!_notes.Has(order.Instance) || (hasHook && !await RunsAsync(order, HookNames.Thaw, cancel).ConfigureAwait(false)))
+        if (!_notes.Has(order.Instance) || (hasHook && !await RunsAsync(order, HookNames.Thaw, cancel)))
         {
             return null;
         }
 
-        if (hasHook && await ThawAsync(order, cancel).ConfigureAwait(false) is { } problem)
+        if (hasHook && await ThawAsync(order, cancel) is { } problem)
         {
             _failedAt[order.Instance] = Stopwatch.GetTimestamp();
             return $"{order.Instance} may still refuse writes: {problem}. The hook is retried every minute";
@@ -89,7 +89,7 @@ internal sealed class HeldWrites(AgentPaths paths, HookRunner hooks, IDriver dri
                     _notes.Delete(instance);
                 }
             }
-            else if (await LetGoAsync(order, cancel).ConfigureAwait(false) is { } problem)
+            else if (await LetGoAsync(order, cancel) is { } problem)
             {
                 problems.Add(problem);
             }
@@ -102,13 +102,13 @@ internal sealed class HeldWrites(AgentPaths paths, HookRunner hooks, IDriver dri
     {
         for (var attempt = 1; ; attempt++)
         {
-            var problem = (await hooks.RunAsync(order, HookNames.Thaw, HookRunner.NoMore, readsOutput: false, cancel).ConfigureAwait(false)).Problem;
+            var problem = (await hooks.RunAsync(order, HookNames.Thaw, HookRunner.NoMore, readsOutput: false, cancel)).Problem;
             if (problem is null || attempt == Tries)
             {
                 return problem;
             }
 
-            await Task.Delay(Pause, cancel).ConfigureAwait(false);
+            await Task.Delay(Pause, cancel);
         }
     }
 
@@ -125,5 +125,5 @@ internal sealed class HeldWrites(AgentPaths paths, HookRunner hooks, IDriver dri
 
     /// <summary>Whether the instance has the hook and the process that the hook belongs to is running.</summary>
     private async Task<bool> RunsAsync(Assignment order, string hook, CancellationToken cancel) =>
-        order.Spec.Hooks.ContainsKey(hook) && (await driver.ListAsync(cancel).ConfigureAwait(false)).Any(run => run.Instance == PartOrders.OfHook(order, hook).Instance && run.End is null);
+        order.Spec.Hooks.ContainsKey(hook) && (await driver.ListAsync(cancel)).Any(run => run.Instance == PartOrders.OfHook(order, hook).Instance && run.End is null);
 }

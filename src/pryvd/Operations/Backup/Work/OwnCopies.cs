@@ -30,7 +30,7 @@ internal sealed class OwnCopies(AgentPaths paths, HookRunner hooks, IDriver driv
             return null;
         }
 
-        if (!(await driver.ListAsync(cancel).ConfigureAwait(false)).Any(run => run.Instance == PartOrders.OfHook(held, HookNames.Backup).Instance && run.End is null))
+        if (!(await driver.ListAsync(cancel)).Any(run => run.Instance == PartOrders.OfHook(held, HookNames.Backup).Instance && run.End is null))
         {
             return !held.Wanted ? null
                 : throw new WorkException($"{held.Instance} is not running, so its hook {HookNames.Backup} cannot copy the data; to back up the files as they are, stop it first with 'pryvd component stop {held.Instance.Component}'");
@@ -40,7 +40,7 @@ internal sealed class OwnCopies(AgentPaths paths, HookRunner hooks, IDriver driv
         {
             var folder = Create(job, held);
             var there = new Dictionary<string, string> { [InstanceVariables.Backup] = folder };
-            var hook = ReadyHook.Of(HookNames.Backup, await hooks.PrepareAsync(held, HookNames.Backup, there, cancel).ConfigureAwait(false));
+            var hook = ReadyHook.Of(HookNames.Backup, await hooks.PrepareAsync(held, HookNames.Backup, there, cancel));
 
             // The backup process deletes the copy, so that a large deletion does not block other work here.
             var deletion = new ReadyHook(HookNames.Backup, ["/bin/rm", "-rf", "--one-file-system", "--", folder], new Dictionary<string, string>(), "/", null, Longest, "", null);

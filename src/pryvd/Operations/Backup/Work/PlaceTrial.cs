@@ -21,9 +21,9 @@ internal static class PlaceTrial
         try
         {
             // Catch up first, because the settings may have just been changed.
-            _ = await parts.Session.ReadIndexAsync().WaitAsync(cancel).ConfigureAwait(false);
-            var place = await new BackupPrograms(parts, new JobProcess(parts.Driver, parts.Work, parts.Self.Paths, parts.Self.Name)).OpenAsync(cancel).ConfigureAwait(false);
-            return await new Copies(place) { Patience = Patience }.IsThereAsync(cancel).ConfigureAwait(false) ? "" : $"There are no backups at {place.Place}.";
+            _ = await parts.Session.ReadIndexAsync().WaitAsync(cancel);
+            var place = await new BackupPrograms(parts, new JobProcess(parts.Driver, parts.Work, parts.Self.Paths, parts.Self.Name)).OpenAsync(cancel);
+            return await new Copies(place) { Patience = Patience }.IsThereAsync(cancel) ? "" : $"There are no backups at {place.Place}.";
         }
         catch (Exception failure) when (failure is ResticException or WorkException or RpcException)
         {

@@ -66,7 +66,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         life.CancelAfter(Longest ?? Timeout.InfiniteTimeSpan);
         try
         {
-            return await BeginAsync(driver, life.Token).ConfigureAwait(false) is { } problem ? throw new ResticException(problem) : await save(life.Token).ConfigureAwait(false);
+            return await BeginAsync(driver, life.Token) is { } problem ? throw new ResticException(problem) : await save(life.Token);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
@@ -74,7 +74,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         }
         finally
         {
-            await EndAsync(driver).ConfigureAwait(false);
+            await EndAsync(driver);
         }
     }
 
@@ -88,7 +88,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     {
         try
         {
-            return Before is null ? await StandStillAsync(driver, work, cancel).ConfigureAwait(false) : await FreezeAsync(driver, work, cancel).ConfigureAwait(false);
+            return Before is null ? await StandStillAsync(driver, work, cancel) : await FreezeAsync(driver, work, cancel);
         }
         catch (DriverException failure)
         {
@@ -100,18 +100,18 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
     {
         try
         {
-            return await BeginAsync(driver, cancel).ConfigureAwait(false) ?? await WithinAsync(work, cancel).ConfigureAwait(false);
+            return await BeginAsync(driver, cancel) ?? await WithinAsync(work, cancel);
         }
         finally
         {
-            await EndAsync(driver).ConfigureAwait(false);
+            await EndAsync(driver);
         }
     }
 
     private async Task<string?> StandStillAsync(IDriver driver, Func<CancellationToken, Task> work, CancellationToken cancel)
     {
         _ = InstanceId.TryParse(Instance, out var instance);
-        if (await driver.HoldAsync(instance, Moment, cancel).ConfigureAwait(false) is not { } held)
+        if (await driver.HoldAsync(instance, Moment, cancel) is not { } held)
         {
             return "the guard on this node is older than the daemon and cannot pause processes. Restart pryvd-guard at a time when its leased instances may be stopped";
         }
@@ -120,11 +120,11 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         HeldTime time;
         try
         {
-            late = await WithinAsync(work, cancel).ConfigureAwait(false);
+            late = await WithinAsync(work, cancel);
         }
         finally
         {
-            time = await held.LetGoAsync().ConfigureAwait(false);
+            time = await held.LetGoAsync();
         }
 
         return late ?? time.Broken;
@@ -137,7 +137,7 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
         life.CancelAfter(Moment);
         try
         {
-            await work(life.Token).ConfigureAwait(false);
+            await work(life.Token);
             return null;
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
@@ -153,19 +153,19 @@ internal sealed partial record SaveHooks(string Instance, string Data, ReadyHook
             DurableFile.Write(Note, [], UnixFileMode.UserRead | UnixFileMode.UserWrite);
         }
 
-        return Before is null ? null : await RunAsync(driver, Before, cancel).ConfigureAwait(false);
+        return Before is null ? null : await RunAsync(driver, Before, cancel);
     }
 
     private async Task EndAsync(IDriver? driver)
     {
-        if ((After is null || await RunAsync(driver, After, CancellationToken.None).ConfigureAwait(false) is null) && Note is not null)
+        if ((After is null || await RunAsync(driver, After, CancellationToken.None) is null) && Note is not null)
         {
             File.Delete(Note);
         }
     }
 
     private static async Task<string?> RunAsync(IDriver? driver, ReadyHook hook, CancellationToken cancel) =>
-        (await HookRunner.RunAsync(hook.Name, hook.Command(driver), readsOutput: false, cancel).ConfigureAwait(false)).Problem;
+        (await HookRunner.RunAsync(hook.Name, hook.Command(driver), readsOutput: false, cancel)).Problem;
 
     [JsonSerializable(typeof(SaveHooks))]
     private sealed partial class HookFormat : JsonSerializerContext;

@@ -20,7 +20,7 @@ internal sealed class InstanceHook(AgentParts parts)
             new HeldNotes(parts.Self.Paths).Write(held.Instance);
         }
 
-        var outcome = await parts.Hooks.RunAsync(held, ask.Work.Command, HookRunner.NoMore, readsOutput: false, cancel).ConfigureAwait(false);
+        var outcome = await parts.Hooks.RunAsync(held, ask.Work.Command, HookRunner.NoMore, readsOutput: false, cancel);
         if (outcome.Problem is { } problem)
         {
             throw new WorkException(problem);

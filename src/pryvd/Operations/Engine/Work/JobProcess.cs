@@ -29,11 +29,11 @@ internal sealed class JobProcess(IDriver driver, WorkMemory memory, AgentPaths p
     public async Task<RunEnd> RunAsync(WorkAsk ask, Func<StartOrder, Task<StartOrder>> prepare, CancellationToken cancel)
     {
         var (instance, number) = (JobWork.RunOf(ask.Job.Id), ask.Work.Given);
-        for (var failedAt = 0L; ; await Task.Delay(Pace, ask.Over).ConfigureAwait(false))
+        for (var failedAt = 0L; ; await Task.Delay(Pace, ask.Over))
         {
             try
             {
-                var runs = await driver.ListAsync(ask.Over).ConfigureAwait(false);
+                var runs = await driver.ListAsync(ask.Over);
                 var run = runs.FirstOrDefault(run => run.Instance == instance && run.Run == number);
                 if (run?.End is { } end)
                 {
@@ -48,12 +48,12 @@ internal sealed class JobProcess(IDriver driver, WorkMemory memory, AgentPaths p
                 if (run is null)
                 {
                     cancel.ThrowIfCancellationRequested();
-                    await ForgetAsync(runs, ask.Over).ConfigureAwait(false);
-                    await driver.StartAsync(await prepare(OrderOf(ask, instance, number)).ConfigureAwait(false), ask.Over).ConfigureAwait(false);
+                    await ForgetAsync(runs, ask.Over);
+                    await driver.StartAsync(await prepare(OrderOf(ask, instance, number)), ask.Over);
                 }
                 else if (cancel.IsCancellationRequested)
                 {
-                    await driver.StopAsync(instance, number, Stop, ask.Over).ConfigureAwait(false);
+                    await driver.StopAsync(instance, number, Stop, ask.Over);
                 }
 
                 failedAt = 0;
@@ -71,7 +71,7 @@ internal sealed class JobProcess(IDriver driver, WorkMemory memory, AgentPaths p
     }
 
     /// <summary>Removes exited processes whose result has been recorded from the driver.</summary>
-    public async Task ForgetAsync(CancellationToken cancel) => await ForgetAsync(await driver.ListAsync(cancel).ConfigureAwait(false), cancel).ConfigureAwait(false);
+    public async Task ForgetAsync(CancellationToken cancel) => await ForgetAsync(await driver.ListAsync(cancel), cancel);
 
     /// <summary>Describes the exit of a successful process.</summary>
     /// <exception cref="WorkException">The process failed or was lost.</exception>
@@ -94,7 +94,7 @@ internal sealed class JobProcess(IDriver driver, WorkMemory memory, AgentPaths p
         var open = memory.All.Where(begun => begun.State == WorkState.Running).Select(begun => JobWork.GivenOf(begun.Id)).ToHashSet();
         foreach (var run in runs.Where(run => JobWork.IsRun(run.Instance) && run.End is not null && !open.Contains(run.Run)))
         {
-            await driver.ForgetAsync(run.Instance, run.Run, cancel).ConfigureAwait(false);
+            await driver.ForgetAsync(run.Instance, run.Run, cancel);
         }
     }
 

@@ -33,17 +33,17 @@ internal sealed class JoinedProgram(BoundedCommand program, IDriver? driver)
     {
         if (program.Release is not { } release)
         {
-            return await JoinAsync(feed, drain, cancel).ConfigureAwait(false);
+            return await JoinAsync(feed, drain, cancel);
         }
 
         JoinedEnd? end = null;
         try
         {
-            end = await JoinAsync(feed, drain, cancel).ConfigureAwait(false);
+            end = await JoinAsync(feed, drain, cancel);
         }
         finally
         {
-            var (code, words) = await release().ConfigureAwait(false);
+            var (code, words) = await release();
             end = end is { ExitCode: 0 } ? new JoinedEnd(code, words) : end;
         }
 
@@ -63,19 +63,19 @@ internal sealed class JoinedProgram(BoundedCommand program, IDriver? driver)
         var reading = Task.WhenAll(EndWithAsync(drain(output, life.Token), life), ReadLastWordsAsync(errors, life.Token));
         try
         {
-            var end = (driver is null ? null : await driver.RunAsync(order, life.Token).ConfigureAwait(false))
-                ?? new CommandEnd(await program.RunHereAsync(Of(input), Of(output), Of(errors), life.Token).ConfigureAwait(false));
+            var end = (driver is null ? null : await driver.RunAsync(order, life.Token))
+                ?? new CommandEnd(await program.RunHereAsync(Of(input), Of(output), Of(errors), life.Token));
 
             // The process has closed its handles by exiting. Closing our copies of them lets the readers reach the end of the
             // output.
             Release(input, output, errors);
-            await reading.ConfigureAwait(false);
+            await reading;
             return new JoinedEnd(end.ExitCode, _lastWords);
         }
         finally
         {
             Release(input, output, errors);
-            await life.CancelAsync().ConfigureAwait(false);
+            await life.CancelAsync();
             await Task.WhenAll(feeding, reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -107,14 +107,14 @@ internal sealed class JoinedProgram(BoundedCommand program, IDriver? driver)
     {
         try
         {
-            await feed(input, cancel).ConfigureAwait(false);
+            await feed(input, cancel);
         }
         catch (IOException)
         {
             // The process has stopped reading. Its exit status gives the reason.
         }
 
-        await input.DisposeAsync().ConfigureAwait(false);
+        await input.DisposeAsync();
     }
 
     /// <summary>Kills the process if transferring its input or output fails.</summary>
@@ -122,11 +122,11 @@ internal sealed class JoinedProgram(BoundedCommand program, IDriver? driver)
     {
         try
         {
-            await speaking.ConfigureAwait(false);
+            await speaking;
         }
         catch
         {
-            await life.CancelAsync().ConfigureAwait(false);
+            await life.CancelAsync();
             throw;
         }
     }
@@ -136,7 +136,7 @@ internal sealed class JoinedProgram(BoundedCommand program, IDriver? driver)
         using var lines = new StreamReader(errors, Encoding.UTF8);
         var kept = "";
         var buffer = new char[1_024];
-        for (int read; (read = await lines.ReadAsync(buffer, cancel).ConfigureAwait(false)) > 0;)
+        for (int read; (read = await lines.ReadAsync(buffer, cancel)) > 0;)
         {
             kept = string.Concat(kept, buffer.AsSpan(0, read));
             kept = kept[Math.Max(0, kept.Length - MostKept)..];

@@ -13,7 +13,7 @@ internal static class LastLine
     public static async Task<string> OfAsync(string folder, CancellationToken cancel)
     {
         var last = "";
-        await foreach (var lines in new LogReader(folder, TimeProvider.System).ReadAsync(Looked, follow: false, after: null, cancel).ConfigureAwait(false))
+        await foreach (var lines in new LogReader(folder, TimeProvider.System).ReadAsync(Looked, follow: false, after: null, cancel))
         {
             last = lines.Lines.LastOrDefault(line => line.Stream == "stdout")?.Text.ToStringUtf8() ?? last;
         }

@@ -14,10 +14,10 @@ internal static class StreamCopy
     public static async Task SendAsync(Stream from, Func<StreamPiece, Task> to, CancellationToken cancel)
     {
         var buffer = new byte[PieceBytes];
-        for (int read; (read = await from.ReadAsync(buffer, cancel).ConfigureAwait(false)) > 0;)
+        for (int read; (read = await from.ReadAsync(buffer, cancel)) > 0;)
         {
             // The buffer can be reused, because the transport has copied the chunk by the time the call returns.
-            await to(new StreamPiece { Data = UnsafeByteOperations.UnsafeWrap(buffer.AsMemory(0, read)) }).ConfigureAwait(false);
+            await to(new StreamPiece { Data = UnsafeByteOperations.UnsafeWrap(buffer.AsMemory(0, read)) });
         }
     }
 
@@ -25,14 +25,14 @@ internal static class StreamCopy
     /// <returns>The exit status of the remote process, or null if none was received.</returns>
     public static async Task<StreamEnd?> ReceiveAsync(IAsyncStreamReader<StreamPiece> from, Stream to, CancellationToken cancel)
     {
-        while (await from.MoveNext(cancel).ConfigureAwait(false))
+        while (await from.MoveNext(cancel))
         {
             if (from.Current.End is { } end)
             {
                 return end;
             }
 
-            await to.WriteAsync(from.Current.Data.Memory, cancel).ConfigureAwait(false);
+            await to.WriteAsync(from.Current.Data.Memory, cancel);
         }
 
         return null;

@@ -36,7 +36,7 @@ internal sealed class StreamServer(
     /// <param name="node">The calling node, identified by its certificate.</param>
     public async Task ServeAsync(string node, IAsyncStreamReader<StreamPiece> from, IServerStreamWriter<StreamPiece> to, CancellationToken over)
     {
-        if (!await from.MoveNext(over).ConfigureAwait(false) || from.Current.Opening is not { } opening)
+        if (!await from.MoveNext(over) || from.Current.Opening is not { } opening)
         {
             throw Errors.Invalid("A stream must start with an opening message.");
         }
@@ -52,20 +52,20 @@ internal sealed class StreamServer(
 
             var order = from.Current.Input.Order;
             entered?.Invoke(opening.Caller.Length > 0 ? opening.Caller : $"a caller on {asking?.Name ?? node}", order);
-            await agent.RunProgramAsync(order, new ProgramPieces.Input(from), new ProgramPieces.Output(to), over).ConfigureAwait(false);
+            await agent.RunProgramAsync(order, new ProgramPieces.Input(from), new ProgramPieces.Output(to), over);
             return;
         }
 
         using var life = _slots.Enter(opening.What + opening.Replica, opening.Job, over);
         try
         {
-            var (program, driver) = await compose(node, opening, life.Token).ConfigureAwait(false);
+            var (program, driver) = await compose(node, opening, life.Token);
             life.CancelAfter(Idle);
             var end = await new JoinedProgram(program, driver).RunAsync(
                 (input, cancel) => StreamCopy.ReceiveAsync(new Awake(from, life), input, cancel),
                 (output, cancel) => StreamCopy.SendAsync(output, piece => SendAsync(to, piece, life), cancel),
-                life.Token).ConfigureAwait(false);
-            await to.WriteAsync(new StreamPiece { End = new StreamEnd { ExitCode = end.ExitCode ?? -1, LastWords = end.LastWords } }, over).ConfigureAwait(false);
+                life.Token);
+            await to.WriteAsync(new StreamPiece { End = new StreamEnd { ExitCode = end.ExitCode ?? -1, LastWords = end.LastWords } }, over);
         }
         catch (DriverException lost) when (!over.IsCancellationRequested)
         {
@@ -95,7 +95,7 @@ internal sealed class StreamServer(
     {
         var kind = StreamKind.All.FirstOrDefault(kind => kind.Name == opening.What)
             ?? throw new RpcException(new Status(StatusCode.Unimplemented, $"This node's version of pryvd does not support the stream '{Clip.To(opening.What, Names.MaxName)}'."));
-        if (agent.Parts is not { } parts || await parts.Session.ReadIndexAsync().WaitAsync(cancel).ConfigureAwait(false) is null)
+        if (agent.Parts is not { } parts || await parts.Session.ReadIndexAsync().WaitAsync(cancel) is null)
         {
             throw Errors.NoLeader("The stream was not opened");
         }
@@ -109,7 +109,7 @@ internal sealed class StreamServer(
                 : throw Errors.Conflict($"Job {opening.Job} is not running, so no stream can be opened for it.");
         }
 
-        return (await kind.Compose(new StreamAsk(state, job, new NodeId(node), parts, opening), cancel).ConfigureAwait(false), parts.Driver);
+        return (await kind.Compose(new StreamAsk(state, job, new NodeId(node), parts, opening), cancel), parts.Driver);
     }
 
     /// <summary>Resets the idle timeout on every read.</summary>

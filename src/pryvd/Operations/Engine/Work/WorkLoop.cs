@@ -62,7 +62,7 @@ internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, 
                 _lettingGo = _lettingGo.IsCompleted ? Task.Run(() => TryAsync("Could not thaw writes that were frozen for a backup (will retry)", stop => LetWritesGoAsync(wanted, stop), cancel), cancel) : _lettingGo;
             }
 
-            await MoreAsync(state.Jobs, cancel).ConfigureAwait(false);
+            await MoreAsync(state.Jobs, cancel);
         }
     }
 
@@ -72,7 +72,7 @@ internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, 
         var isBusy = known.Values.Any(job => job.IsOpen);
         for (var began = Stopwatch.GetTimestamp(); ReferenceEquals(State.Jobs, known) && Stopwatch.GetElapsedTime(began) < Pace;)
         {
-            await Task.Delay(isBusy ? BusyPace : Pace, cancel).ConfigureAwait(false);
+            await Task.Delay(isBusy ? BusyPace : Pace, cancel);
         }
     }
 
@@ -80,14 +80,14 @@ internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, 
     /// A node that is catching up sees outdated work, so nothing starts before the leader has confirmed the read index (O4).
     /// </summary>
     private async Task<Job?> FindAsync(long job, JobWork work) =>
-        (parts.Work.Find(work.Id) is not null || await parts.Session.ReadIndexAsync().ConfigureAwait(false) is not null) && State.Jobs.GetValueOrDefault(job) is { IsOpen: true } found && found.Work == work ? found : null;
+        (parts.Work.Find(work.Id) is not null || await parts.Session.ReadIndexAsync() is not null) && State.Jobs.GetValueOrDefault(job) is { IsOpen: true } found && found.Work == work ? found : null;
 
     /// <summary>Failed work is retried at the next poll. Each distinct error is logged once.</summary>
     private async Task TryAsync(string otherwise, Func<CancellationToken, Task> work, CancellationToken cancel)
     {
         try
         {
-            await work(cancel).ConfigureAwait(false);
+            await work(cancel);
             _problems.TryRemove(otherwise, out _);
         }
         catch (Exception failure) when (!cancel.IsCancellationRequested)
@@ -154,7 +154,7 @@ internal sealed class WorkLoop(AgentParts parts, IReadOnlyList<WorkKind> kinds, 
 
     private async Task LetWritesGoAsync(IEnumerable<(long Job, JobWork Work)> wanted, CancellationToken cancel)
     {
-        foreach (var problem in await backups.LetWritesGoAsync(wanted.Select(item => item.Work), cancel).ConfigureAwait(false))
+        foreach (var problem in await backups.LetWritesGoAsync(wanted.Select(item => item.Work), cancel))
         {
             Log.LogWarning("{Problem}", problem);
         }

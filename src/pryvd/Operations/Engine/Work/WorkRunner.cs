@@ -56,12 +56,12 @@ internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkMemory memor
         try
         {
             var begun = memory.Find(work.Id);
-            if (await find(job, work).ConfigureAwait(false) is { } asking)
+            if (await find(job, work) is { } asking)
             {
-                await KeepAsync(work, WorkState.Running, begun?.Detail ?? "", over).ConfigureAwait(false);
-                var (state, detail) = await DoAsync(new WorkAsk(asking, work, begun is not null, begun is not null && begun.Boot != boot, over), life.Token).ConfigureAwait(false);
-                await KeepAsync(work, state, detail, over).ConfigureAwait(false);
-                await (KindOf(work)?.After(over) ?? Task.CompletedTask).ConfigureAwait(false);
+                await KeepAsync(work, WorkState.Running, begun?.Detail ?? "", over);
+                var (state, detail) = await DoAsync(new WorkAsk(asking, work, begun is not null, begun is not null && begun.Boot != boot, over), life.Token);
+                await KeepAsync(work, state, detail, over);
+                await (KindOf(work)?.After(over) ?? Task.CompletedTask);
             }
         }
         catch (OperationCanceledException) when (over.IsCancellationRequested)
@@ -89,7 +89,7 @@ internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkMemory memor
             }
 
             var kind = KindOf(ask.Work) ?? throw new WorkException($"this node's version of pryvd does not support '{ask.Work.Action}'");
-            return (WorkState.Done, await kind.Do(ask, cancel).ConfigureAwait(false));
+            return (WorkState.Done, await kind.Do(ask, cancel));
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested && !ask.Over.IsCancellationRequested)
         {
@@ -125,7 +125,7 @@ internal sealed class WorkRunner(IReadOnlyList<WorkKind> kinds, WorkMemory memor
             catch (Exception failure)
             {
                 log.LogWarning("Could not record the result of a job's work in local.db; retrying: {Reason}", failure.Message);
-                await Task.Delay(Pause, over).ConfigureAwait(false);
+                await Task.Delay(Pause, over);
             }
         }
     }

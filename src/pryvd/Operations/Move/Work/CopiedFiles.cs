@@ -70,11 +70,11 @@ internal sealed class CopiedFiles(IDriver? driver, string folder, string lists, 
             return;
         }
 
-        await requireRoom().ConfigureAwait(false);
+        await requireRoom();
         if (standby.Whole is { } whole)
         {
             // Nothing has changed since the first round, so the standby has only this tree and must keep it.
-            await LocalCopy.MakeAsync(driver, standby.TreeOf(whole.Tree), folder, cancel).ConfigureAwait(false);
+            await LocalCopy.MakeAsync(driver, standby.TreeOf(whole.Tree), folder, cancel);
             File.Copy(File.Exists(standby.FilesOf(whole.Tree)) ? standby.FilesOf(whole.Tree) : NullDevice.Path, Before, overwrite: true);
         }
     }
@@ -87,7 +87,7 @@ internal sealed class CopiedFiles(IDriver? driver, string folder, string lists, 
     public async Task MarkAsync(bool all, bool isLive, TimeSpan patience, CancellationToken cancel)
     {
         Directory.CreateDirectory(lists, OwnerOnly);
-        var end = await source.ReadAsync(HomeCopy.Files, () => File.Create(Now), patience, cancel).ConfigureAwait(false);
+        var end = await source.ReadAsync(HomeCopy.Files, () => File.Create(Now), patience, cancel);
         if (end.ExitCode != 0 && !isLive)
         {
             throw new WorkException($"the files on {source.Name} could not be listed: {end.LastWords}");
@@ -95,7 +95,7 @@ internal sealed class CopiedFiles(IDriver? driver, string folder, string lists, 
 
         string[] command = ["/bin/sh", "-ec", Script, "sh", folder, lists, all ? "all" : ""];
         var marking = new BoundedCommand(command, new Dictionary<string, string> { ["PATH"] = Rsync.SearchPath, ["LC_ALL"] = "C", ["TMPDIR"] = lists }, "/") { Driver = driver, Timeout = Longest, MaxOutput = 500, KeepsErrors = true };
-        if (await marking.RunAsync(cancel).ConfigureAwait(false) is { ExitCode: not 0 } failed)
+        if (await marking.RunAsync(cancel) is { ExitCode: not 0 } failed)
         {
             throw new WorkException($"the copied files in {folder} could not be marked: {failed.Output.Trim()}");
         }

@@ -24,7 +24,7 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
         using var room = new RoomWatch(copy.Folder, cancel);
         try
         {
-            await CompleteAsync(isLive, patience, room.Token).ConfigureAwait(false);
+            await CompleteAsync(isLive, patience, room.Token);
         }
         catch (OperationCanceledException) when (room.Refusal is not null)
         {
@@ -37,7 +37,7 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
         var (pause, lostAt, failures) = (FirstPause, 0L, new List<string>());
         while (true)
         {
-            var end = await AttemptAsync(isLive, cancel).ConfigureAwait(false);
+            var end = await AttemptAsync(isLive, cancel);
             failures.AddRange(end.IsLost ? [] : [end.Reason]);
             if (end.IsComplete(isLive) || (isLive && end.IsDisturbed && IsByChance(failures)))
             {
@@ -51,7 +51,7 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
             }
 
             progress.Say($"interrupted; the copy resumes when {source.Name} answers: {end.Reason}");
-            await Task.Delay(pause, cancel).ConfigureAwait(false);
+            await Task.Delay(pause, cancel);
             pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
         }
     }
@@ -98,24 +98,24 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
         var heard = new Pipe();
         var joining = source.JoinAsync(HomeCopy.Module, up, heard.Writer.AsStream(), life.Token);
         var passing = PassOnAsync(heard.Reader.AsStream(), down, life);
-        var end = await RunAsync(command, life.Token, cancel).ConfigureAwait(false);
+        var end = await RunAsync(command, life.Token, cancel);
         up.DisposeLocalCopyOfClientHandle();
         down.DisposeLocalCopyOfClientHandle();
-        await life.CancelAsync().ConfigureAwait(false);
+        await life.CancelAsync();
         await passing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return new CopyEnd(end, await joining.ConfigureAwait(false), source.Name);
+        return new CopyEnd(end, await joining, source.Name);
     }
 
     /// <summary>The source always sends something, if only keep-alives. If it sends nothing, its rsync is hung.</summary>
     private async Task PassOnAsync(Stream heard, Stream down, CancellationTokenSource life)
     {
-        await using (down.ConfigureAwait(false))
+        await using (down)
         {
             var buffer = new byte[BufferBytes];
-            for (int read; (read = await heard.ReadAsync(buffer, life.Token).ConfigureAwait(false)) > 0;)
+            for (int read; (read = await heard.ReadAsync(buffer, life.Token)) > 0;)
             {
                 life.CancelAfter(copy.Patience);
-                await down.WriteAsync(buffer.AsMemory(0, read), life.Token).ConfigureAwait(false);
+                await down.WriteAsync(buffer.AsMemory(0, read), life.Token);
             }
         }
     }
@@ -125,7 +125,7 @@ internal sealed class CopyPass(IDriver? driver, HomeCopy copy, CopyProgress prog
     {
         try
         {
-            return await new JoinedProgram(command, driver).RunAsync((_, _) => Task.CompletedTask, progress.FollowAsync, life).ConfigureAwait(false);
+            return await new JoinedProgram(command, driver).RunAsync((_, _) => Task.CompletedTask, progress.FollowAsync, life);
         }
         catch (DriverException lost)
         {

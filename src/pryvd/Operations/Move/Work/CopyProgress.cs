@@ -25,7 +25,7 @@ internal sealed partial class CopyProgress(string folder, TimeProvider clock) : 
     {
         using var reader = new StreamReader(output, Encoding.Latin1);
         var (line, buffer) = (new StringBuilder(), new char[1_024]);
-        for (int read; (read = await reader.ReadAsync(buffer, cancel).ConfigureAwait(false)) > 0;)
+        for (int read; (read = await reader.ReadAsync(buffer, cancel)) > 0;)
         {
             foreach (var c in buffer.AsSpan(0, read))
             {

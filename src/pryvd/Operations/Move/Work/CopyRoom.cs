@@ -19,7 +19,7 @@ internal static class CopyRoom
     /// <exception cref="WorkException">There is not enough space, or the size is unknown.</exception>
     public static async Task RequireAsync(SourceWords source, string folder, int copies, CancellationToken cancel)
     {
-        var (needed, free) = (copies * await SizeAsync(source, cancel).ConfigureAwait(false), new DriveInfo(folder).AvailableFreeSpace - SpareBytes);
+        var (needed, free) = (copies * await SizeAsync(source, cancel), new DriveInfo(folder).AvailableFreeSpace - SpareBytes);
         if (needed > free)
         {
             throw new WorkException(string.Create(CultureInfo.InvariantCulture, $"not enough free space: the data needs {needed >> 20} MiB, but only {Math.Max(0, free) >> 20} MiB of disk space is available"));
@@ -29,7 +29,7 @@ internal static class CopyRoom
     private static async Task<long> SizeAsync(SourceWords source, CancellationToken cancel)
     {
         var said = Stream.Null;
-        _ = await source.ReadAsync(HomeCopy.Size, () => said = new MemoryStream(), source.MaxWait, cancel).ConfigureAwait(false);
+        _ = await source.ReadAsync(HomeCopy.Size, () => said = new MemoryStream(), source.MaxWait, cancel);
         return long.TryParse(Encoding.UTF8.GetString(((MemoryStream)said).ToArray()).Split('\t')[0], CultureInfo.InvariantCulture, out var size) ? size
             : throw new WorkException($"node {source.Name} did not report the size of the data");
     }

@@ -32,8 +32,8 @@ internal sealed class CopyRounds(CopyPass pass, CopiedFiles files)
         for (var number = 1; ; number++)
         {
             var began = Stopwatch.GetTimestamp();
-            await files.MarkAsync(rereadAll, isLive: true, Timeout.InfiniteTimeSpan, cancel).ConfigureAwait(false);
-            await pass.RunAsync(isLive: true, Timeout.InfiniteTimeSpan, cancel).ConfigureAwait(false);
+            await files.MarkAsync(rereadAll, isLive: true, Timeout.InfiniteTimeSpan, cancel);
+            await pass.RunAsync(isLive: true, Timeout.InfiniteTimeSpan, cancel);
             var check = await files.CheckLiveAsync(cancel);
             files.Keep();
 
@@ -56,7 +56,7 @@ internal sealed class CopyRounds(CopyPass pass, CopiedFiles files)
     /// <exception cref="WorkException">The data cannot be copied.</exception>
     public async Task LastAsync(CancellationToken cancel)
     {
-        await files.MarkAsync(all: false, isLive: false, LastPatience, cancel).ConfigureAwait(false);
+        await files.MarkAsync(all: false, isLive: false, LastPatience, cancel);
         await files.CopyAndCheckAsync(stop => pass.RunAsync(isLive: false, LastPatience, stop), LastPatience, cancel);
     }
 }

@@ -42,8 +42,8 @@ internal sealed class HomeMove(AgentParts parts)
         var rounds = new CopyRounds(new CopyPass(parts.Driver, copy, progress, home), files);
         if (ask.Work.Command == MoveJob.Last)
         {
-            await rounds.LastAsync(cancel).ConfigureAwait(false);
-            await Task.Run(() => ArrivedOwners.Settle(folder, held), cancel).ConfigureAwait(false);
+            await rounds.LastAsync(cancel);
+            await Task.Run(() => ArrivedOwners.Settle(folder, held), cancel);
         }
         else
         {
@@ -55,16 +55,16 @@ internal sealed class HomeMove(AgentParts parts)
                     progress.Say("waiting for the standby on this node to be updated; the copy then starts from it");
                 }
 
-                using var turn = await entering.ConfigureAwait(false);
-                await files.BeginAsync(new StandbyFolder(self.Paths.Standby(instance)), () => CopyRoom.RequireAsync(words, self.Paths.Homes, copies: 1, cancel), cancel).ConfigureAwait(false);
+                using var turn = await entering;
+                await files.BeginAsync(new StandbyFolder(self.Paths.Standby(instance)), () => CopyRoom.RequireAsync(words, self.Paths.Homes, copies: 1, cancel), cancel);
             }
 
             DurableFile.CreateFolder(folder);
-            await rounds.FirstAsync(verify: job[MoveJob.Verify].Length > 0, cancel).ConfigureAwait(false);
-            await PrepareAsync(held, cancel).ConfigureAwait(false);
+            await rounds.FirstAsync(verify: job[MoveJob.Verify].Length > 0, cancel);
+            await PrepareAsync(held, cancel);
         }
 
-        await Task.Run(() => DurableFile.FlushAll(folder), cancel).ConfigureAwait(false);
+        await Task.Run(() => DurableFile.FlushAll(folder), cancel);
         return "";
     }
 
@@ -77,7 +77,7 @@ internal sealed class HomeMove(AgentParts parts)
         {
             try
             {
-                await parts.Versions.MakeAsync(VersionKey.Of(held), held.Spec, Configuration.None, _ => { }, cancel).ConfigureAwait(false);
+                await parts.Versions.MakeAsync(VersionKey.Of(held), held.Spec, Configuration.None, _ => { }, cancel);
             }
             catch (ArtifactException failure)
             {

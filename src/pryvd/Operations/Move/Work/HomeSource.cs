@@ -17,13 +17,13 @@ internal sealed class HomeSource(ClusterSession session, Node node, Func<string,
         {
             using var life = CancellationTokenSource.CreateLinkedTokenSource(cancel);
             using var call = session.Channels.Streams(node.Id.Value, node.Address).Join(cancellationToken: life.Token);
-            await call.RequestStream.WriteAsync(new StreamPiece { Opening = open(what) }, life.Token).ConfigureAwait(false);
+            await call.RequestStream.WriteAsync(new StreamPiece { Opening = open(what) }, life.Token);
             var sending = SendAsync(up, call.RequestStream, life.Token);
-            var end = await StreamCopy.ReceiveAsync(call.ResponseStream, down, life.Token).ConfigureAwait(false);
+            var end = await StreamCopy.ReceiveAsync(call.ResponseStream, down, life.Token);
 
             // Close this first: a local process that waits for more data would keep the other stream open forever.
-            await down.DisposeAsync().ConfigureAwait(false);
-            await life.CancelAsync().ConfigureAwait(false);
+            await down.DisposeAsync();
+            await life.CancelAsync();
             await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return end is null ? Broken("the stream closed before its process exited") : new SourceEnd(null, end);
         }
@@ -42,7 +42,7 @@ internal sealed class HomeSource(ClusterSession session, Node node, Func<string,
         finally
         {
             // Signals the end of the data to the reader.
-            await down.DisposeAsync().ConfigureAwait(false);
+            await down.DisposeAsync();
         }
     }
 
@@ -50,7 +50,7 @@ internal sealed class HomeSource(ClusterSession session, Node node, Func<string,
 
     private static async Task SendAsync(Stream up, IClientStreamWriter<StreamPiece> to, CancellationToken cancel)
     {
-        await StreamCopy.SendAsync(up, piece => to.WriteAsync(piece, cancel), cancel).ConfigureAwait(false);
-        await to.CompleteAsync().ConfigureAwait(false);
+        await StreamCopy.SendAsync(up, piece => to.WriteAsync(piece, cancel), cancel);
+        await to.CompleteAsync();
     }
 }

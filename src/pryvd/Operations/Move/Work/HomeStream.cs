@@ -35,10 +35,10 @@ internal static class HomeStream
         var home = HomeOf(ask);
         if (MoveJob.IsLast(ask.Job))
         {
-            await UntilStoppedAsync(ask, cancel).ConfigureAwait(false);
+            await UntilStoppedAsync(ask, cancel);
         }
 
-        return await Task.Run(() => compose(home), cancel).ConfigureAwait(false);
+        return await Task.Run(() => compose(home), cancel);
     }
 
     private static OfferedHome HomeOf(StreamAsk ask)
@@ -58,9 +58,9 @@ internal static class HomeStream
         var grace = ask.State.Running.Assignments.Find(instance)?.Spec.LongestStopMs ?? 0;
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         patience.CancelAfter(TimeSpan.FromMilliseconds(grace) + Margin);
-        while (IsWanted(ask, instance) || ask.Parts.Programs.AreIn(instance) || (await ask.Parts.Driver.ListAsync(patience.Token).ConfigureAwait(false)).Any(run => run.Instance.Whole == instance && run.End is null))
+        while (IsWanted(ask, instance) || ask.Parts.Programs.AreIn(instance) || (await ask.Parts.Driver.ListAsync(patience.Token)).Any(run => run.Instance.Whole == instance && run.End is null))
         {
-            await Task.Delay(Pace, patience.Token).ConfigureAwait(false);
+            await Task.Delay(Pace, patience.Token);
         }
     }
 

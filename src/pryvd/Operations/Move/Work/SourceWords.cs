@@ -28,11 +28,11 @@ internal sealed class SourceWords(IHomeSource source, CopyProgress? progress)
     public async Task<StreamEnd?> AskAsync(string what, Func<Stream> input, Func<Stream> open, TimeSpan patience, CancellationToken cancel)
     {
         var failures = 0;
-        for (var lostAt = 0L; ; await Task.Delay(Pause, cancel).ConfigureAwait(false))
+        for (var lostAt = 0L; ; await Task.Delay(Pause, cancel))
         {
             await using var said = open();
             await using var request = input();
-            var end = await source.JoinAsync(what, request, said, cancel).ConfigureAwait(false);
+            var end = await source.JoinAsync(what, request, said, cancel);
             cancel.ThrowIfCancellationRequested();
             if (end.Program is { } program)
             {

@@ -31,7 +31,7 @@ internal sealed class RestoreWork(AgentParts parts, BackupPrograms programs)
             _ when words[^1] == RestoreJob.Kept => await new KeptFetch(parts).RunAsync(ask.Job, held, cancel),
             _ => await programs.RunAsync(ask, _ => Task.FromResult(order), cancel),
         };
-        var problem = await CheckAsync(held, folder, cancel).ConfigureAwait(false)
+        var problem = await CheckAsync(held, folder, cancel)
             ?? (ask.Job.Kind != RestoreJob.Verification.Name && _former.Check(held, HomeMarker.Read(folder)).Problem is { Length: > 0 } people ? $"{people}. Choose a newer backup, or get its files with --to FOLDER" : "");
         return problem.Length > 0 ? throw new WorkException($"{said}; {problem}") : said;
     }
@@ -47,7 +47,7 @@ internal sealed class RestoreWork(AgentParts parts, BackupPrograms programs)
         }
 
         // The backup may have been taken on another node, with other owner ids.
-        await Task.Run(() => ArrivedOwners.Settle(folder, held), cancel).ConfigureAwait(false);
+        await Task.Run(() => ArrivedOwners.Settle(folder, held), cancel);
 
         // A hook that runs in a container cannot see this folder.
         var checking = PartOrders.OfHook(held, HookNames.CheckRestore);
@@ -58,7 +58,7 @@ internal sealed class RestoreWork(AgentParts parts, BackupPrograms programs)
 
         UserAccount.Give(folder, held.Spec);
         var there = new Dictionary<string, string> { [InstanceVariables.Data] = folder + AgentPaths.PlaceOf(checking) };
-        return (await parts.Hooks.RunAsync(held, HookNames.CheckRestore, there, readsOutput: false, cancel).ConfigureAwait(false)).Problem;
+        return (await parts.Hooks.RunAsync(held, HookNames.CheckRestore, there, readsOutput: false, cancel)).Problem;
     }
 
     private Task<string> PutAsync(WorkAsk ask, CancellationToken cancel) => Task.Run(() =>

@@ -28,10 +28,10 @@ internal sealed class Reboot(IDriver driver, bool isService)
     {
         if (!ask.IsAgain)
         {
-            await BeginAsync(ask.Over).ConfigureAwait(false);
+            await BeginAsync(ask.Over);
         }
 
-        await Task.Delay(ask.IsAfterBoot ? TimeSpan.Zero : Timeout.InfiniteTimeSpan, ask.Over).ConfigureAwait(false);
+        await Task.Delay(ask.IsAfterBoot ? TimeSpan.Zero : Timeout.InfiniteTimeSpan, ask.Over);
         return "the machine was restarted";
     }
 
@@ -43,7 +43,7 @@ internal sealed class Reboot(IDriver driver, bool isService)
         }
 
         var program = ProgramPath.Find("systemctl", "/", Variables["PATH"]);
-        var outcome = await new BoundedCommand([program, "reboot"], Variables, "/") { Driver = driver, Timeout = Patience, MaxOutput = 4_096 }.RunAsync(cancel).ConfigureAwait(false);
+        var outcome = await new BoundedCommand([program, "reboot"], Variables, "/") { Driver = driver, Timeout = Patience, MaxOutput = 4_096 }.RunAsync(cancel);
         if (outcome.ExitCode != 0)
         {
             throw new WorkException($"'systemctl reboot' failed{(outcome.ExitCode is { } code ? $" with exit code {code}" : " to finish in time")}");

@@ -26,13 +26,13 @@ internal sealed class HeldHome(string node, Pipe up, Task<SourceEnd> joined)
         var held = new HeldHome(source.Name, up, joined);
         try
         {
-            await ReadAsync(down.Reader.AsStream(), file, cancel).ConfigureAwait(false);
+            await ReadAsync(down.Reader.AsStream(), file, cancel);
             RequireEnd(file, source.Name, isLive: false);
             return held;
         }
         catch
         {
-            await held.AbandonAsync().ConfigureAwait(false);
+            await held.AbandonAsync();
             throw;
         }
     }
@@ -42,8 +42,8 @@ internal sealed class HeldHome(string node, Pipe up, Task<SourceEnd> joined)
     /// <exception cref="WorkException">The processes did not stay paused for the whole time.</exception>
     public async Task<int> EndAsync()
     {
-        await up.Writer.CompleteAsync().ConfigureAwait(false);
-        var end = await joined.ConfigureAwait(false);
+        await up.Writer.CompleteAsync();
+        var end = await joined;
         return end.Program is { ExitCode: 0 } program && int.TryParse(program.LastWords, CultureInfo.InvariantCulture, out var ms) ? ms : throw new WorkException(WhyNot(end));
     }
 
@@ -52,7 +52,7 @@ internal sealed class HeldHome(string node, Pipe up, Task<SourceEnd> joined)
     /// </summary>
     public async Task AbandonAsync()
     {
-        await up.Writer.CompleteAsync().ConfigureAwait(false);
+        await up.Writer.CompleteAsync();
         await ((Task)joined).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -75,9 +75,9 @@ internal sealed class HeldHome(string node, Pipe up, Task<SourceEnd> joined)
     {
         await using var to = File.Create(file);
         var buffer = new byte[BufferBytes];
-        for (int read; EndOf(to) is null && (read = await from.ReadAsync(buffer, cancel).ConfigureAwait(false)) > 0;)
+        for (int read; EndOf(to) is null && (read = await from.ReadAsync(buffer, cancel)) > 0;)
         {
-            await to.WriteAsync(buffer.AsMemory(0, read), cancel).ConfigureAwait(false);
+            await to.WriteAsync(buffer.AsMemory(0, read), cancel);
         }
     }
 

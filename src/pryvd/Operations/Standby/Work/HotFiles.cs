@@ -74,18 +74,18 @@ internal sealed class HotFiles : IAsyncDisposable
         var files = new HotFiles(source, tree, hot);
         try
         {
-            await files.TellAsync(cancel).ConfigureAwait(false);
-            await files.CatchUpAsync(cancel).ConfigureAwait(false);
+            await files.TellAsync(cancel);
+            await files.CatchUpAsync(cancel);
             return files;
         }
         catch (IOException)
         {
-            await files.DisposeAsync().ConfigureAwait(false);
+            await files.DisposeAsync();
             return null;
         }
         catch
         {
-            await files.DisposeAsync().ConfigureAwait(false);
+            await files.DisposeAsync();
             throw;
         }
     }
@@ -94,9 +94,9 @@ internal sealed class HotFiles : IAsyncDisposable
     private async Task<SourceEnd> JoinAsync(IHomeSource source)
     {
         var read = _up.Reader.AsStream();
-        await using (read.ConfigureAwait(false))
+        await using (read)
         {
-            return await source.JoinAsync(Name, read, _down.Writer.AsStream(), _life.Token).ConfigureAwait(false);
+            return await source.JoinAsync(Name, read, _down.Writer.AsStream(), _life.Token);
         }
     }
 
@@ -106,7 +106,7 @@ internal sealed class HotFiles : IAsyncDisposable
         for (var (times, took) = (0, TimeSpan.MaxValue); times < MostTimes && took > Short; times++)
         {
             var began = Stopwatch.GetTimestamp();
-            await UpdateAsync(all, cancel).ConfigureAwait(false);
+            await UpdateAsync(all, cancel);
             took = Stopwatch.GetElapsedTime(began);
         }
     }
@@ -126,18 +126,18 @@ internal sealed class HotFiles : IAsyncDisposable
         try
         {
             int[] asked = [numbers.Length, .. numbers];
-            await _to.WriteAsync(MemoryMarshal.AsBytes(asked.AsSpan()).ToArray(), cancel).ConfigureAwait(false);
-            await _to.FlushAsync(cancel).ConfigureAwait(false);
+            await _to.WriteAsync(MemoryMarshal.AsBytes(asked.AsSpan()).ToArray(), cancel);
+            await _to.FlushAsync(cancel);
             var head = new byte[HeadBytes];
-            while (await NumberAsync(head, cancel).ConfigureAwait(false) is var number and not HotSource.End)
+            while (await NumberAsync(head, cancel) is var number and not HotSource.End)
             {
-                await _from.ReadExactlyAsync(head.AsMemory(sizeof(int)), cancel).ConfigureAwait(false);
+                await _from.ReadExactlyAsync(head.AsMemory(sizeof(int)), cancel);
                 if (!open.TryGetValue(number, out var file))
                 {
                     open[number] = file = HotSource.Open(root, _names[number].Split('/'), isWritten: true);
                 }
 
-                await TakeAsync(file, BinaryPrimitives.ReadInt64LittleEndian(head.AsSpan(sizeof(int))), BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(sizeof(int) + sizeof(long))), cancel).ConfigureAwait(false);
+                await TakeAsync(file, BinaryPrimitives.ReadInt64LittleEndian(head.AsSpan(sizeof(int))), BinaryPrimitives.ReadInt32LittleEndian(head.AsSpan(sizeof(int) + sizeof(long))), cancel);
             }
         }
         catch (IOException)
@@ -152,9 +152,9 @@ internal sealed class HotFiles : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _life.CancelAsync().ConfigureAwait(false);
-        await _up.Writer.CompleteAsync().ConfigureAwait(false);
-        await _down.Reader.CompleteAsync().ConfigureAwait(false);
+        await _life.CancelAsync();
+        await _up.Writer.CompleteAsync();
+        await _down.Reader.CompleteAsync();
         await ((Task)_joined).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _life.Dispose();
     }
@@ -182,20 +182,20 @@ internal sealed class HotFiles : IAsyncDisposable
         foreach (var name in _names)
         {
             using var file = HotSource.Open(root, name.Split('/')) ?? throw new IOException($"{name} no longer exists.");
-            var hashes = await Task.Run(() => FileBlocks.Of(file, cancel), cancel).ConfigureAwait(false);
+            var hashes = await Task.Run(() => FileBlocks.Of(file, cancel), cancel);
             var path = Encoding.Latin1.GetBytes(name);
-            await _to.WriteAsync((byte[])[.. BitConverter.GetBytes(path.Length), .. path, .. BitConverter.GetBytes(hashes.Length)], cancel).ConfigureAwait(false);
-            await _to.WriteAsync(MemoryMarshal.AsBytes(hashes.AsSpan()).ToArray(), cancel).ConfigureAwait(false);
+            await _to.WriteAsync((byte[])[.. BitConverter.GetBytes(path.Length), .. path, .. BitConverter.GetBytes(hashes.Length)], cancel);
+            await _to.WriteAsync(MemoryMarshal.AsBytes(hashes.AsSpan()).ToArray(), cancel);
         }
 
-        await _to.WriteAsync(BitConverter.GetBytes(HotSource.End), cancel).ConfigureAwait(false);
-        await _to.FlushAsync(cancel).ConfigureAwait(false);
-        _ = await NumberAsync(new byte[sizeof(int)], cancel).ConfigureAwait(false);
+        await _to.WriteAsync(BitConverter.GetBytes(HotSource.End), cancel);
+        await _to.FlushAsync(cancel);
+        _ = await NumberAsync(new byte[sizeof(int)], cancel);
     }
 
     private async Task<int> NumberAsync(byte[] buffer, CancellationToken cancel)
     {
-        await _from.ReadExactlyAsync(buffer.AsMemory(0, sizeof(int)), cancel).ConfigureAwait(false);
+        await _from.ReadExactlyAsync(buffer.AsMemory(0, sizeof(int)), cancel);
         return BinaryPrimitives.ReadInt32LittleEndian(buffer);
     }
 
@@ -206,7 +206,7 @@ internal sealed class HotFiles : IAsyncDisposable
     {
         const long nanosPerSecond = 1_000_000_000;
         var content = new byte[length == 0 ? sizeof(long) : length];
-        await _from.ReadExactlyAsync(content, cancel).ConfigureAwait(false);
+        await _from.ReadExactlyAsync(content, cancel);
         if (file is null)
         {
             return;

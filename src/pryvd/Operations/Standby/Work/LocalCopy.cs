@@ -28,7 +28,7 @@ internal static class LocalCopy
             {
                 Driver = driver, Timeout = Longest, MaxOutput = 500, KeepsErrors = true,
             };
-            var end = await command.RunAsync(room.Token).ConfigureAwait(false);
+            var end = await command.RunAsync(room.Token);
             isWhole = end.ExitCode == 0;
             if (!isWhole)
             {
@@ -43,7 +43,7 @@ internal static class LocalCopy
         {
             if (!isWhole && !cancel.IsCancellationRequested)
             {
-                await Task.Run(() => CopyStore.Delete(to), CancellationToken.None).ConfigureAwait(false);
+                await Task.Run(() => CopyStore.Delete(to), CancellationToken.None);
             }
         }
     }

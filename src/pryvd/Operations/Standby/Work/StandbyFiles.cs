@@ -75,7 +75,7 @@ internal sealed class StandbyFiles(IDriver? driver, StandbyFolder folder, IHomeS
     /// <exception cref="WorkException">The list cannot be fetched.</exception>
     public async Task ListAsync(CancellationToken cancel)
     {
-        var end = await source.JoinAsync(OfferedHome.Entries, Stream.Null, File.Create(Listed), cancel).ConfigureAwait(false);
+        var end = await source.JoinAsync(OfferedHome.Entries, Stream.Null, File.Create(Listed), cancel);
         cancel.ThrowIfCancellationRequested();
         if (end.Program is not { ExitCode: 0 })
         {
@@ -100,7 +100,7 @@ internal sealed class StandbyFiles(IDriver? driver, StandbyFolder folder, IHomeS
     /// </summary>
     public async Task BeginAsync(string tree, CancellationToken cancel)
     {
-        _isInterrupted = await Task.Run(() => folder.Open(tree), cancel).ConfigureAwait(false);
+        _isInterrupted = await Task.Run(() => folder.Open(tree), cancel);
         if (!File.Exists(folder.FilesOf(tree)))
         {
             File.Delete(CheckedList(folder, tree));
@@ -108,8 +108,8 @@ internal sealed class StandbyFiles(IDriver? driver, StandbyFolder folder, IHomeS
 
         if (!File.Exists(folder.FilesOf(tree)) && folder.Whole is { } whole)
         {
-            await Task.Run(() => CopyStore.Delete(folder.TreeOf(tree)), cancel).ConfigureAwait(false);
-            await LocalCopy.MakeAsync(driver, folder.TreeOf(whole.Tree), folder.TreeOf(tree), cancel).ConfigureAwait(false);
+            await Task.Run(() => CopyStore.Delete(folder.TreeOf(tree)), cancel);
+            await LocalCopy.MakeAsync(driver, folder.TreeOf(whole.Tree), folder.TreeOf(tree), cancel);
             if (File.Exists(folder.FilesOf(whole.Tree)))
             {
                 File.Copy(folder.FilesOf(whole.Tree), folder.FilesOf(tree));
@@ -119,10 +119,10 @@ internal sealed class StandbyFiles(IDriver? driver, StandbyFolder folder, IHomeS
         DurableFile.CreateFolder(folder.TreeOf(tree));
         _isKnown = File.Exists(folder.FilesOf(tree));
         File.Copy(_isKnown ? folder.FilesOf(tree) : NullDevice.Path, Before, overwrite: true);
-        await RunAsync(Look, [folder.TreeOf(tree), folder.Work], cancel).ConfigureAwait(false);
+        await RunAsync(Look, [folder.TreeOf(tree), folder.Work], cancel);
         if (_isInterrupted)
         {
-            await AppendAsync($"{folder.Work}/more", await File.ReadAllBytesAsync(folder.TouchedOf(tree), cancel).ConfigureAwait(false), cancel).ConfigureAwait(false);
+            await AppendAsync($"{folder.Work}/more", await File.ReadAllBytesAsync(folder.TouchedOf(tree), cancel), cancel);
         }
     }
 
@@ -130,16 +130,16 @@ internal sealed class StandbyFiles(IDriver? driver, StandbyFolder folder, IHomeS
     /// <exception cref="WorkException">The changed files could not be determined.</exception>
     public async Task MarkAsync(string tree, CancellationToken cancel)
     {
-        await RunAsync(Mark, [folder.TreeOf(tree), folder.Work, _isKnown ? "" : "all"], cancel).ConfigureAwait(false);
-        var names = await File.ReadAllBytesAsync($"{folder.Work}/names", cancel).ConfigureAwait(false);
+        await RunAsync(Mark, [folder.TreeOf(tree), folder.Work, _isKnown ? "" : "all"], cancel);
+        var names = await File.ReadAllBytesAsync($"{folder.Work}/names", cancel);
         Only = _isKnown && !_isInterrupted && names.AsSpan().Count((byte)0) <= MostNames ? $"{folder.Work}/only" : null;
         if (Only is not null)
         {
             // The marker is not in any list, but must be copied because it identifies the data's owner.
-            await File.WriteAllBytesAsync(Only, NamePatterns.Of([.. names, .. Marker]), cancel).ConfigureAwait(false);
+            await File.WriteAllBytesAsync(Only, NamePatterns.Of([.. names, .. Marker]), cancel);
         }
 
-        await AppendAsync(folder.TouchedOf(tree), names, cancel).ConfigureAwait(false);
+        await AppendAsync(folder.TouchedOf(tree), names, cancel);
         Marked = names.Length > MostBytes ? new HashSet<string>() : Encoding.Latin1.GetString(names).Split('\0', StringSplitOptions.RemoveEmptyEntries).ToHashSet(StringComparer.Ordinal);
         if (_isKnown)
         {
@@ -152,7 +152,7 @@ internal sealed class StandbyFiles(IDriver? driver, StandbyFolder folder, IHomeS
     {
         File.Move(Listed, Before, overwrite: true);
         (_isKnown, _isInterrupted) = (true, false);
-        await RunAsync(Look, [folder.TreeOf(tree), folder.Work], cancel).ConfigureAwait(false);
+        await RunAsync(Look, [folder.TreeOf(tree), folder.Work], cancel);
     }
 
     /// <summary>The file in which <see cref="ContentCheck"/> lists the verified files of a tree.</summary>
@@ -196,7 +196,7 @@ internal sealed class StandbyFiles(IDriver? driver, StandbyFolder folder, IHomeS
         {
             Driver = driver, Timeout = Longest, MaxOutput = 500, KeepsErrors = true,
         };
-        if (await command.RunAsync(cancel).ConfigureAwait(false) is { ExitCode: not 0 } failed)
+        if (await command.RunAsync(cancel) is { ExitCode: not 0 } failed)
         {
             throw new WorkException($"the copied files in {folder.Path} could not be compared: {failed.Output.Trim()}");
         }
@@ -205,7 +205,7 @@ internal sealed class StandbyFiles(IDriver? driver, StandbyFolder folder, IHomeS
     private static async Task AppendAsync(string file, byte[] content, CancellationToken cancel)
     {
         await using var to = new FileStream(file, FileMode.Append);
-        await to.WriteAsync(content, cancel).ConfigureAwait(false);
+        await to.WriteAsync(content, cancel);
     }
 
     private static bool AreSame(string one, string other)

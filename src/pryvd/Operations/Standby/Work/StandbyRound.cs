@@ -61,16 +61,16 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
     /// <exception cref="IOException">A disk operation failed. The previous copy is still complete.</exception>
     public async Task<WholeTree> RunAsync(CancellationToken cancel)
     {
-        await Task.Run(folder.Make, cancel).ConfigureAwait(false);
+        await Task.Run(folder.Make, cancel);
         var began = clock();
-        await _files.ListAsync(cancel).ConfigureAwait(false);
+        await _files.ListAsync(cancel);
         if (!IsAsked && folder.Whole is { } whole && _files.AreAsIn(whole.Tree))
         {
             // Nothing has changed, so the tree matches the home at the time when the listing started.
             return Note(whole with { MomentMs = began, HeldMs = 0 });
         }
 
-        if (await Task.Run(() => folder.PutReplacedAside(DateTimeOffset.FromUnixTimeMilliseconds(began + CopyPolicy.DefaultRetentionMs), CopyRoom.IsThereFor), cancel).ConfigureAwait(false) is { } aside)
+        if (await Task.Run(() => folder.PutReplacedAside(DateTimeOffset.FromUnixTimeMilliseconds(began + CopyPolicy.DefaultRetentionMs), CopyRoom.IsThereFor), cancel) is { } aside)
         {
             Say($"the instance's data was replaced; the previous content of its standby is kept in {aside} for a day");
         }
@@ -81,9 +81,9 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
 
     private async Task<WholeTree> UpdateAsync(string tree, CancellationToken cancel)
     {
-        await _files.BeginAsync(tree, cancel).ConfigureAwait(false);
-        await CopyAsync(tree, cancel).ConfigureAwait(false);
-        return await FindRestAsync(tree, cancel).ConfigureAwait(false) ?? await HoldAsync(tree, cancel).ConfigureAwait(false);
+        await _files.BeginAsync(tree, cancel);
+        await CopyAsync(tree, cancel);
+        return await FindRestAsync(tree, cancel) ?? await HoldAsync(tree, cancel);
     }
 
     private async Task CopyAsync(string tree, CancellationToken cancel)
@@ -91,15 +91,15 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
         for (var number = 1; ; number++)
         {
             var passed = Stopwatch.GetTimestamp();
-            await _files.MarkAsync(tree, cancel).ConfigureAwait(false);
-            await PassOf(tree).RunAsync(isLive: true, Patience, cancel).ConfigureAwait(false);
-            await _files.KeepAsync(tree, cancel).ConfigureAwait(false);
+            await _files.MarkAsync(tree, cancel);
+            await PassOf(tree).RunAsync(isLive: true, Patience, cancel);
+            await _files.KeepAsync(tree, cancel);
             if (number == Most || Stopwatch.GetElapsedTime(passed) < Short || HotFiles.AreIn(folder.TreeOf(tree), _files.Changing, Large))
             {
                 return;
             }
 
-            await _files.ListAsync(cancel).ConfigureAwait(false);
+            await _files.ListAsync(cancel);
         }
     }
 
@@ -116,17 +116,17 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
         }
 
         var moment = clock();
-        await _files.ListAsync(cancel).ConfigureAwait(false);
+        await _files.ListAsync(cancel);
         for (var number = 1; number <= MostLooks; number++)
         {
-            await _files.MarkAsync(tree, cancel).ConfigureAwait(false);
-            await PassOf(tree).RunAsync(isLive: true, Patience, cancel).ConfigureAwait(false);
-            await _files.KeepAsync(tree, cancel).ConfigureAwait(false);
+            await _files.MarkAsync(tree, cancel);
+            await PassOf(tree).RunAsync(isLive: true, Patience, cancel);
+            await _files.KeepAsync(tree, cancel);
             var next = clock();
-            await _files.ListAsync(cancel).ConfigureAwait(false);
+            await _files.ListAsync(cancel);
             if (_files.AreAsCopied())
             {
-                return await FinishAsync(new WholeTree(tree, moment, 0), cancel).ConfigureAwait(false);
+                return await FinishAsync(new WholeTree(tree, moment, 0), cancel);
             }
 
             moment = next;
@@ -138,7 +138,7 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
     private async Task<WholeTree> FinishAsync(WholeTree whole, CancellationToken cancel)
     {
         await _files.CheckAsync(whole.Tree, cancel);
-        await Task.Run(() => DurableFile.FlushAll(folder.TreeOf(whole.Tree)), cancel).ConfigureAwait(false);
+        await Task.Run(() => DurableFile.FlushAll(folder.TreeOf(whole.Tree)), cancel);
         _files.Finish(whole.Tree);
         return Note(whole);
     }
@@ -148,14 +148,14 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
     /// </summary>
     private async Task<WholeTree> HoldAsync(string tree, CancellationToken cancel)
     {
-        await using var hot = await HotFiles.BeginAsync(source, folder.TreeOf(tree), _files.Changing, Large, cancel).ConfigureAwait(false);
+        await using var hot = await HotFiles.BeginAsync(source, folder.TreeOf(tree), _files.Changing, Large, cancel);
         var moment = clock();
         using var life = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         life.CancelAfter(longest + Margin);
         try
         {
-            var heldMs = await CopyHeldAsync(tree, hot, life.Token).ConfigureAwait(false);
-            return await FinishAsync(new WholeTree(tree, moment, heldMs), cancel).ConfigureAwait(false);
+            var heldMs = await CopyHeldAsync(tree, hot, life.Token);
+            return await FinishAsync(new WholeTree(tree, moment, heldMs), cancel);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
@@ -165,20 +165,20 @@ internal sealed class StandbyRound(IDriver? driver, StandbyFolder folder, IHomeS
 
     private async Task<int> CopyHeldAsync(string tree, HotFiles? hot, CancellationToken cancel)
     {
-        var held = await HeldHome.BeginAsync(source, _files.Listed, cancel).ConfigureAwait(false);
+        var held = await HeldHome.BeginAsync(source, _files.Listed, cancel);
         try
         {
-            await _files.MarkAsync(tree, cancel).ConfigureAwait(false);
-            await (hot?.UpdateAsync(_files.Marked, cancel) ?? Task.CompletedTask).ConfigureAwait(false);
-            await PassOf(tree).RunAsync(isLive: false, TimeSpan.Zero, cancel).ConfigureAwait(false);
+            await _files.MarkAsync(tree, cancel);
+            await (hot?.UpdateAsync(_files.Marked, cancel) ?? Task.CompletedTask);
+            await PassOf(tree).RunAsync(isLive: false, TimeSpan.Zero, cancel);
         }
         catch
         {
-            await held.AbandonAsync().ConfigureAwait(false);
+            await held.AbandonAsync();
             throw;
         }
 
-        return await held.EndAsync().ConfigureAwait(false);
+        return await held.EndAsync();
     }
 
     private CopyPass PassOf(string tree) => new(driver, new HomeCopy(Rsync.Find("this node"), folder.TreeOf(tree)) { Only = _files.Only, Patience = Silence }, progress, source);

@@ -73,7 +73,7 @@ internal sealed class StandbyRounds(AgentParts parts)
             }
 
             before = [.. kept.Select(held => held.Instance)];
-            await Task.Delay(Pace, cancel).ConfigureAwait(false);
+            await Task.Delay(Pace, cancel);
         }
     }
 
@@ -160,7 +160,7 @@ internal sealed class StandbyRounds(AgentParts parts)
         var problem = "";
         try
         {
-            using var turn = await parts.Turns.EnterAsync(instance, Turn, cancel).ConfigureAwait(false);
+            using var turn = await parts.Turns.EnterAsync(instance, Turn, cancel);
             var state = State;
             var held = state.Running.Assignments.Find(instance);
             if (held is null || held.Standby != parts.Self.Node || (!isLast && !StandbySchedule.MayCopy(state, held)))
@@ -168,7 +168,7 @@ internal sealed class StandbyRounds(AgentParts parts)
                 return "";
             }
 
-            await RoundAsync(state, held, cancel).ConfigureAwait(false);
+            await RoundAsync(state, held, cancel);
         }
         catch (Exception failure) when (failure is WorkException or IOException or UnauthorizedAccessException or DriverException or RpcException or OperationCanceledException && !cancel.IsCancellationRequested)
         {
@@ -216,7 +216,7 @@ internal sealed class StandbyRounds(AgentParts parts)
         if (!Directory.Exists(folder.Path))
         {
             DurableFile.CreateFolder(Paths.Homes);
-            await CopyRoom.RequireAsync(new SourceWords(source, progress), Paths.Homes, copies: 2, cancel).ConfigureAwait(false);
+            await CopyRoom.RequireAsync(new SourceWords(source, progress), Paths.Homes, copies: 2, cancel);
         }
 
         var isAsked = parts.Standbys.IsAsked(held.Instance);
@@ -225,7 +225,7 @@ internal sealed class StandbyRounds(AgentParts parts)
             IsAsked = isAsked,
             History = held.History,
             Say = said => parts.Session.Parts.Logger.LogInformation("{Instance}: {Said}", held.Instance, said),
-        }.RunAsync(cancel).ConfigureAwait(false);
+        }.RunAsync(cancel);
         if (isAsked)
         {
             parts.Standbys.Answer(held.Instance);

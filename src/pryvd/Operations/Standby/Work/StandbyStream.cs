@@ -43,7 +43,7 @@ internal static class StandbyStream
         var (instance, home) = HomeOf(ask);
         var runs = await ask.Parts.Driver.ListAsync(cancel);
         var isRunning = runs.Any(run => run.Instance.Whole == instance && run.End is null);
-        var held = await ask.Parts.Driver.HoldAsync(instance, StandbySchedule.MaxHold(ask.State, isRunning), cancel).ConfigureAwait(false)
+        var held = await ask.Parts.Driver.HoldAsync(instance, StandbySchedule.MaxHold(ask.State, isRunning), cancel)
             ?? throw Errors.Conflict($"The guard on node {ask.Parts.Self.Name} is older than the daemon and cannot pause {instance}. 'systemctl restart pryvd-guard' starts the new guard; running instances continue.");
         return home.AllEntries(isHeld: true) with { Release = () => ReleaseAsync(ask, held) };
     }
@@ -56,7 +56,7 @@ internal static class StandbyStream
 
     private static async Task<(int ExitCode, string LastWords)> ReleaseAsync(StreamAsk ask, HeldInstance held)
     {
-        var time = await held.LetGoAsync().ConfigureAwait(false);
+        var time = await held.LetGoAsync();
         NoteUse(ask);
         return time.Broken is { } broken ? (1, broken) : (0, ((int)time.Time.TotalMilliseconds).ToString(CultureInfo.InvariantCulture));
     }

@@ -13,7 +13,7 @@ internal sealed class FolderSource(string name, OfferedHome folder) : IHomeSourc
 
     public async Task<SourceEnd> JoinAsync(string what, Stream up, Stream down, CancellationToken cancel)
     {
-        await using (down.ConfigureAwait(false))
+        await using (down)
         {
             try
             {
@@ -29,7 +29,7 @@ internal sealed class FolderSource(string name, OfferedHome folder) : IHomeSourc
                     HomeCopy.Files => folder.Files(),
                     _ => folder.Size(),
                 };
-                var end = await new JoinedProgram(program, driver: null).RunAsync(up.CopyToAsync, (output, life) => PassAsync(output, down, life), cancel).ConfigureAwait(false);
+                var end = await new JoinedProgram(program, driver: null).RunAsync(up.CopyToAsync, (output, life) => PassAsync(output, down, life), cancel);
                 return new SourceEnd(null, new StreamEnd { ExitCode = end.ExitCode ?? -1, LastWords = end.LastWords });
             }
             catch (OperationCanceledException)
@@ -42,7 +42,7 @@ internal sealed class FolderSource(string name, OfferedHome folder) : IHomeSourc
     /// <summary>The reader exits only when its input is closed, and only then does this process's input end.</summary>
     private static async Task PassAsync(Stream output, Stream down, CancellationToken cancel)
     {
-        await output.CopyToAsync(down, cancel).ConfigureAwait(false);
-        await down.DisposeAsync().ConfigureAwait(false);
+        await output.CopyToAsync(down, cancel);
+        await down.DisposeAsync();
     }
 }

@@ -30,9 +30,9 @@ internal sealed class LeftRuns(string data, InstanceId instance)
         }
 
         await using var driver = new GuardDriver(data);
-        for (var asked = new HashSet<long>(); ; await Task.Delay(Pace).ConfigureAwait(false))
+        for (var asked = new HashSet<long>(); ; await Task.Delay(Pace))
         {
-            var runs = (await driver.ListAsync(CancellationToken.None).ConfigureAwait(false)).Where(run => run.Instance.Whole == instance && run.End is null).ToList();
+            var runs = (await driver.ListAsync(CancellationToken.None)).Where(run => run.Instance.Whole == instance && run.End is null).ToList();
             if (runs.Count == 0)
             {
                 return true;
@@ -40,7 +40,7 @@ internal sealed class LeftRuns(string data, InstanceId instance)
 
             foreach (var run in runs.Where(run => asked.Add(run.Run)))
             {
-                await driver.StopAsync(run.Instance, run.Run, run.Stop ?? StopPolicy.Default, CancellationToken.None).ConfigureAwait(false);
+                await driver.StopAsync(run.Instance, run.Run, run.Stop ?? StopPolicy.Default, CancellationToken.None);
             }
         }
     }

@@ -39,7 +39,7 @@ internal sealed class LeftTakeOver(AgentParts parts)
             parts.Session.Parts.Logger.LogWarning("A take-over of a compose project was interrupted and is now being completed or rolled back; the steps are in {Log}", _folder.Log);
             var environment = new Dictionary<string, string> { ["PATH"] = Rsync.SearchPath, ["HOME"] = "/root", ["DOTNET_ROOT"] = Environment.GetEnvironmentVariable("DOTNET_ROOT") ?? "" };
             string[] command = [.. GuardLauncher.OwnProgram, Verb, "--socket", parts.Self.Socket];
-            _ = await new BoundedCommand(command, environment, "/") { Driver = parts.Driver, Timeout = Longest }.RunAsync(cancel).ConfigureAwait(false);
+            _ = await new BoundedCommand(command, environment, "/") { Driver = parts.Driver, Timeout = Longest }.RunAsync(cancel);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or DriverException or Win32Exception)
         {

@@ -25,15 +25,15 @@ internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string h
     public async Task FirstAsync(CancellationToken stop)
     {
         _copies.AddRange(folders.Where(folder => !folder.IsFile).Select(Begin));
-        await RequireRoomAsync(stop).ConfigureAwait(false);
+        await RequireRoomAsync(stop);
         foreach (var copy in _copies)
         {
             say($"copying {copy.Folder.Name} while the project runs");
             Directory.CreateDirectory(home + copy.Folder.Place);
-            await copy.Rounds.FirstAsync(verify: false, stop).ConfigureAwait(false);
+            await copy.Rounds.FirstAsync(verify: false, stop);
         }
 
-        await Task.Run(() => DurableFile.FlushAll(home), stop).ConfigureAwait(false);
+        await Task.Run(() => DurableFile.FlushAll(home), stop);
     }
 
     /// <summary>Copies the remaining changes after the project has stopped.</summary>
@@ -41,9 +41,9 @@ internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string h
     public async Task LastAsync(CancellationToken stop)
     {
         _copies.ForEach(copy => copy.Source.IsLive = false);
-        await Task.WhenAll(_copies.Select(copy => copy.Rounds.LastAsync(stop))).ConfigureAwait(false);
+        await Task.WhenAll(_copies.Select(copy => copy.Rounds.LastAsync(stop)));
         folders.Where(folder => folder.IsFile).ToList().ForEach(CopyFile);
-        await Task.Run(() => DurableFile.FlushAll(home), stop).ConfigureAwait(false);
+        await Task.Run(() => DurableFile.FlushAll(home), stop);
     }
 
     public void Dispose() => _copies.ForEach(copy => copy.Progress.Dispose());
@@ -81,7 +81,7 @@ internal sealed class ProjectCopy(IReadOnlyList<ProjectFolder> folders, string h
         foreach (var copy in _copies)
         {
             using var said = new MemoryStream();
-            _ = await copy.Source.JoinAsync(HomeCopy.Size, Stream.Null, said, stop).ConfigureAwait(false);
+            _ = await copy.Source.JoinAsync(HomeCopy.Size, Stream.Null, said, stop);
             needed += long.TryParse(Encoding.UTF8.GetString(said.ToArray()).Split('\t')[0], CultureInfo.InvariantCulture, out var size) ? size : throw new WorkException($"cannot determine the size of {copy.Folder.Name}");
         }
 

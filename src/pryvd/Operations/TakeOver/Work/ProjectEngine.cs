@@ -77,7 +77,7 @@ internal sealed class ProjectEngine(Engine engine)
         foreach (var wave in containers.Where(container => container.WasRunning).GroupBy(container => container.Wave).OrderByDescending(wave => wave.Key))
         {
             kept.AddRange(wave.Where(container => container.Restart != NoRestart && !SetRestart(container, NoRestart, 0)).Select(container => container.Name));
-            await Task.WhenAll(wave.Select(container => Task.Run(() => Tell(container, "stop", StopPatienceMs)))).ConfigureAwait(false);
+            await Task.WhenAll(wave.Select(container => Task.Run(() => Tell(container, "stop", StopPatienceMs))));
         }
 
         return kept;
@@ -111,7 +111,7 @@ internal sealed class ProjectEngine(Engine engine)
 
             if (containers.Any(container => container.Wave > wave.Key))
             {
-                await UntilHealthyAsync(wave).ConfigureAwait(false);
+                await UntilHealthyAsync(wave);
             }
         }
 
@@ -123,7 +123,7 @@ internal sealed class ProjectEngine(Engine engine)
         var giveUp = Hosting.Deadline.In(HealthPatience);
         while (!giveUp.IsOver && needed.Any(IsStarting))
         {
-            await Task.Delay(Pace).ConfigureAwait(false);
+            await Task.Delay(Pace);
         }
     }
 

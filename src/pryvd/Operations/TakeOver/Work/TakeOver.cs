@@ -31,22 +31,22 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
         try
         {
             home.Begin(clock.GetUtcNow());
-            await copy(false).ConfigureAwait(false);
-            await successor.PrepareAsync().ConfigureAwait(false);
+            await copy(false);
+            await successor.PrepareAsync();
             note = Reach(note, TakeOverStage.Preparing);
             say($"preparing images, networks and files while {note.Project} runs");
-            await successor.ApplyAsync().ConfigureAwait(false);
+            await successor.ApplyAsync();
             note = Reach(note, TakeOverStage.Stopping);
             say($"stopping {note.Project}");
-            var policies = await engine.StopAsync(note.Containers).ConfigureAwait(false);
+            var policies = await engine.StopAsync(note.Containers);
             say("copying the remaining changes");
-            await copy(true).ConfigureAwait(false);
+            await copy(true);
 
             // The cluster already has the component, so it may start as soon as its home is open.
             note = Reach(note, TakeOverStage.Starting);
             home.Open();
-            await successor.StartAsync().ConfigureAwait(false);
-            await successor.UntilHealthyAsync().ConfigureAwait(false);
+            await successor.StartAsync();
+            await successor.UntilHealthyAsync();
             isTaken = true;
             Finish(note, policies);
         }
@@ -54,7 +54,7 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
         {
             if (!isTaken)
             {
-                await GoBackAsync(note).ConfigureAwait(false);
+                await GoBackAsync(note);
             }
         }
     }
@@ -70,7 +70,7 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
         {
             if (note.Stage == TakeOverStage.Starting && !home.IsClosed)
             {
-                await successor.UntilHealthyAsync().ConfigureAwait(false);
+                await successor.UntilHealthyAsync();
                 isTaken = true;
                 Finish(note, []);
             }
@@ -79,7 +79,7 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
         {
             if (!isTaken)
             {
-                await GoBackAsync(note).ConfigureAwait(false);
+                await GoBackAsync(note);
             }
         }
     }
@@ -113,25 +113,25 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
         var isGone = true;
         if (note.Stage != TakeOverStage.Copying)
         {
-            await UntilDoneAsync(() => Task.Run(home.Close)).ConfigureAwait(false);
+            await UntilDoneAsync(() => Task.Run(home.Close));
         }
 
         if (note.Stage is TakeOverStage.Starting or TakeOverStage.Leaving)
         {
-            await UntilDoneAsync(async () => isGone = await successor.RemoveAsync().ConfigureAwait(false)).ConfigureAwait(false);
+            await UntilDoneAsync(async () => isGone = await successor.RemoveAsync());
         }
 
         if (note.Stage is TakeOverStage.Stopping or TakeOverStage.Starting)
         {
             say($"starting {note.Project} again");
-            await UntilDoneAsync(() => StartAgainAsync(note)).ConfigureAwait(false);
+            await UntilDoneAsync(() => StartAgainAsync(note));
             note = Reach(note, note.Stage == TakeOverStage.Starting ? TakeOverStage.Leaving : TakeOverStage.Preparing);
         }
 
         if (note.Stage == TakeOverStage.Preparing)
         {
             // The component has never run, so the project did not have to wait for its removal.
-            await UntilDoneAsync(async () => isGone = await successor.RemoveAsync().ConfigureAwait(false)).ConfigureAwait(false);
+            await UntilDoneAsync(async () => isGone = await successor.RemoveAsync());
         }
 
         say($"{note.Project} runs as before");
@@ -161,14 +161,14 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
     {
         try
         {
-            await engine.StopAsync(note.Containers).ConfigureAwait(false);
+            await engine.StopAsync(note.Containers);
         }
         catch (EngineException refusal) when (refusal is not EngineMissingException)
         {
             say(refusal.Message);
         }
 
-        (await engine.StartAsync(note.Containers).ConfigureAwait(false)).ToList().ForEach(say);
+        (await engine.StartAsync(note.Containers)).ToList().ForEach(say);
     }
 
     /// <summary>
@@ -182,7 +182,7 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
         {
             try
             {
-                await step().ConfigureAwait(false);
+                await step();
                 return;
             }
             catch (Exception failure) when (failure is not (OutOfMemoryException or InvalidOperationException or NullReferenceException))
@@ -194,7 +194,7 @@ internal sealed class TakeOver(TakeOverFolder folder, ProjectEngine engine, Fill
                 }
             }
 
-            await Task.Delay(pause).ConfigureAwait(false);
+            await Task.Delay(pause);
         }
     }
 }

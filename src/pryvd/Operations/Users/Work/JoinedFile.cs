@@ -21,9 +21,9 @@ internal sealed class JoinedFile(IDriver driver, FileStream file)
     /// <exception cref="IOException">The hook was killed, or the disk is full.</exception>
     public Task FillAsync(string name, BoundedCommand hook, CancellationToken cancel) => RunAsync(name, hook, (_, _) => Task.CompletedTask, async (output, life) =>
     {
-        for (int read; (read = await output.ReadAsync(_buffer, life.Token).ConfigureAwait(false)) > 0;)
+        for (int read; (read = await output.ReadAsync(_buffer, life.Token)) > 0;)
         {
-            await OnFileAsync(() => KeepAsync(read, life.Token), life).ConfigureAwait(false);
+            await OnFileAsync(() => KeepAsync(read, life.Token), life);
         }
     }, cancel);
 
@@ -32,9 +32,9 @@ internal sealed class JoinedFile(IDriver driver, FileStream file)
     /// <exception cref="IOException">The hook was killed, or the file cannot be read.</exception>
     public Task GiveAsync(string name, BoundedCommand hook, CancellationToken cancel) => RunAsync(name, hook, async (input, life) =>
     {
-        for (int read; (read = await OnFileAsync(() => file.ReadAsync(_buffer, life.Token).AsTask(), life).ConfigureAwait(false)) > 0;)
+        for (int read; (read = await OnFileAsync(() => file.ReadAsync(_buffer, life.Token).AsTask(), life)) > 0;)
         {
-            await input.WriteAsync(_buffer.AsMemory(0, read), life.Token).ConfigureAwait(false);
+            await input.WriteAsync(_buffer.AsMemory(0, read), life.Token);
         }
     }, (output, life) => output.CopyToAsync(Stream.Null, life.Token), cancel);
 
@@ -43,7 +43,7 @@ internal sealed class JoinedFile(IDriver driver, FileStream file)
         using var life = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         try
         {
-            var end = await new JoinedProgram(hook, driver).RunAsync((input, _) => feed(input, life), (output, _) => drain(output, life), life.Token).ConfigureAwait(false);
+            var end = await new JoinedProgram(hook, driver).RunAsync((input, _) => feed(input, life), (output, _) => drain(output, life), life.Token);
             if (end.ExitCode != 0)
             {
                 var words = end.LastWords.Length > 0 ? $": {end.LastWords}" : "";
@@ -64,7 +64,7 @@ internal sealed class JoinedFile(IDriver driver, FileStream file)
             throw new IOException($"not enough free space on the disk of {file.Name}; {Quantities.Show(RoomWatch.Kept)} is reserved for this node");
         }
 
-        await file.WriteAsync(_buffer.AsMemory(0, count), cancel).ConfigureAwait(false);
+        await file.WriteAsync(_buffer.AsMemory(0, count), cancel);
         return count;
     }
 
@@ -72,12 +72,12 @@ internal sealed class JoinedFile(IDriver driver, FileStream file)
     {
         try
         {
-            return await work().ConfigureAwait(false);
+            return await work();
         }
         catch (IOException failure)
         {
             _broken = failure;
-            await life.CancelAsync().ConfigureAwait(false);
+            await life.CancelAsync();
             throw new OperationCanceledException(failure.Message, failure);
         }
     }

@@ -43,7 +43,7 @@ internal sealed class RegisteredUsers(AgentParts parts)
     {
         foreach (var held in Listing().Where(held => _due.GetValueOrDefault(held.Instance) <= Stopwatch.GetTimestamp()))
         {
-            await TryAsync(held, cancel).ConfigureAwait(false);
+            await TryAsync(held, cancel);
         }
     }
 
@@ -56,7 +56,7 @@ internal sealed class RegisteredUsers(AgentParts parts)
         string? problem;
         try
         {
-            problem = await ReadAllAsync(held, cancel).ConfigureAwait(false);
+            problem = await ReadAllAsync(held, cancel);
         }
         catch (RpcException failure) when (!cancel.IsCancellationRequested)
         {
@@ -93,12 +93,12 @@ internal sealed class RegisteredUsers(AgentParts parts)
                 var gone = added.Count > 0 ? GoneSince(seen, held.Instance.Component) : [];
                 foreach (var some in added.Where(name => !gone.Contains(UserName.KeyOf(name))).Chunk(Commands.Limits.WritesInCommand))
                 {
-                    await AddAsync(held.Instance, some, cancel).ConfigureAwait(false);
+                    await AddAsync(held.Instance, some, cancel);
                 }
 
                 listed += names.Count;
             },
-            cancel).ConfigureAwait(false);
+            cancel);
         if (former.Count > 0 && !areThere && problem is null)
         {
             _former.Settle(held.Instance, seen);

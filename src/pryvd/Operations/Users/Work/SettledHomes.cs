@@ -34,7 +34,7 @@ internal sealed class SettledHomes(AgentParts parts)
         object now = (state.UserCounts, state.UserReplicas, state.Running);
         if (!now.Equals(_seen))
         {
-            _seen = await LookAsync(state, cancel).ConfigureAwait(false) ? now : null;
+            _seen = await LookAsync(state, cancel) ? now : null;
         }
     }
 
@@ -44,7 +44,7 @@ internal sealed class SettledHomes(AgentParts parts)
         var isDone = true;
         foreach (var held in state.Running.Assignments.On(parts.Self.Node).Where(held => held.Spec.KeepsData && state.Running.IsServing(held)))
         {
-            var problem = IsLed(state, held) ? await TryAsync(held, state.UserCounts.GetValueOrDefault(held.Instance.First), cancel).ConfigureAwait(false) : null;
+            var problem = IsLed(state, held) ? await TryAsync(held, state.UserCounts.GetValueOrDefault(held.Instance.First), cancel) : null;
             isDone &= problem is "";
             if (problem is { Length: > 0 } && _problems.GetValueOrDefault(held.Instance) != problem)
             {
@@ -66,7 +66,7 @@ internal sealed class SettledHomes(AgentParts parts)
     {
         try
         {
-            var said = await _former.LookAsync(held, people != _people.GetValueOrDefault(held.Instance), parts.HoldBack, cancel).ConfigureAwait(false);
+            var said = await _former.LookAsync(held, people != _people.GetValueOrDefault(held.Instance), parts.HoldBack, cancel);
             _people[held.Instance] = people;
             return said;
         }

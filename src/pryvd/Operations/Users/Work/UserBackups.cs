@@ -43,13 +43,13 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
         DurableFile.CreateFolder(parts.Self.Paths.UserBackups);
         if (work.Action == JobWork.UserSave)
         {
-            return await SaveAsync(job.Id, work.Command, cancel).ConfigureAwait(false);
+            return await SaveAsync(job.Id, work.Command, cancel);
         }
 
         var move = UserRestoreJob.Read(job) ?? throw new WorkException($"job {job.Id} is not a user restore");
         if (work.Action == JobWork.UserFetch)
         {
-            await ResticAsync(new BackupOrder { Action = BackupOrder.Fetch, Copy = UserRestoreJob.CopyOf(job), Target = FolderOf(job.Id, "fetched") }, "/", cancel).ConfigureAwait(false);
+            await ResticAsync(new BackupOrder { Action = BackupOrder.Fetch, Copy = UserRestoreJob.CopyOf(job), Target = FolderOf(job.Id, "fetched") }, "/", cancel);
             if (!File.Exists(Fetched(job, move)))
             {
                 throw new WorkException($"it is not the data of {move.User}");
@@ -63,8 +63,8 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
             return "";
         }
 
-        using var turn = await parts.Turns.EnterAsync(move.To, move.User, cancel).ConfigureAwait(false);
-        return work.Action == JobWork.UserPut ? await PutAsync(job, move, cancel).ConfigureAwait(false) : await TakeBackAsync(job, move, cancel).ConfigureAwait(false);
+        using var turn = await parts.Turns.EnterAsync(move.To, move.User, cancel);
+        return work.Action == JobWork.UserPut ? await PutAsync(job, move, cancel) : await TakeBackAsync(job, move, cancel);
     }
 
     /// <summary>Deletes the files of finished jobs.</summary>
@@ -86,18 +86,18 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
 
         // Remove leftovers of another user or an earlier attempt.
         CopyStore.Delete(folder);
-        using (await parts.Turns.EnterAsync(move.From, move.User, cancel).ConfigureAwait(false))
+        using (await parts.Turns.EnterAsync(move.From, move.User, cancel))
         {
-            await ExportAsync(move, FileIn(folder, move), cancel).ConfigureAwait(false);
+            await ExportAsync(move, FileIn(folder, move), cancel);
         }
 
-        return await KeepAsync(move, folder, cancel).ConfigureAwait(false);
+        return await KeepAsync(move, folder, cancel);
     }
 
     private async Task<string> PutAsync(Job job, UserMove move, CancellationToken cancel)
     {
-        var said = await HasFormerAsync(job, move, cancel).ConfigureAwait(false) ? await KeepAsync(move, FolderOf(job.Id, "former"), cancel).ConfigureAwait(false) : "";
-        await ImportAsync(move, Fetched(job, move), cancel).ConfigureAwait(false);
+        var said = await HasFormerAsync(job, move, cancel) ? await KeepAsync(move, FolderOf(job.Id, "former"), cancel) : "";
+        await ImportAsync(move, Fetched(job, move), cancel);
         return said.Length == 0 ? "" : $"; the previous data was backed up: {said}";
     }
 
@@ -111,7 +111,7 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
         var (former, nothing, mayLack) = (Former(job, move), Nothing(job), UserRestoreJob.MayLack(job));
         try
         {
-            await _hooks.RunNowAsync(move, move.To, HookNames.Freeze, cancel).ConfigureAwait(false);
+            await _hooks.RunNowAsync(move, move.To, HookNames.Freeze, cancel);
         }
         catch (WorkException) when (mayLack)
         {
@@ -125,7 +125,7 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
 
         try
         {
-            await ExportAsync(move, former, cancel).ConfigureAwait(false);
+            await ExportAsync(move, former, cancel);
             return true;
         }
         catch (WorkException) when (mayLack)
@@ -147,7 +147,7 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
             await _hooks.RunNowAsync(move, move.To, HookNames.Delete, cancel);
         }
 
-        await _hooks.RunNowAsync(move, move.To, HookNames.Thaw, cancel).ConfigureAwait(false);
+        await _hooks.RunNowAsync(move, move.To, HookNames.Thaw, cancel);
         return "";
     }
 
@@ -158,7 +158,7 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
         var part = $"{path}.part";
         await using (var file = new FileStream(part, FileMode.Create, FileAccess.Write))
         {
-            await new JoinedFile(parts.Driver, file).FillAsync(HookNames.Export, await _hooks.PrepareAsync(move, move.From, HookNames.Export, cancel).ConfigureAwait(false), cancel).ConfigureAwait(false);
+            await new JoinedFile(parts.Driver, file).FillAsync(HookNames.Export, await _hooks.PrepareAsync(move, move.From, HookNames.Export, cancel), cancel);
         }
 
         DurableFile.Flush(part);
@@ -168,7 +168,7 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
     private async Task ImportAsync(UserMove move, string path, CancellationToken cancel)
     {
         await using var file = new FileStream(path, FileMode.Open, FileAccess.Read);
-        await new JoinedFile(parts.Driver, file).GiveAsync(HookNames.Import, await _hooks.PrepareAsync(move, move.To, HookNames.Import, cancel).ConfigureAwait(false), cancel).ConfigureAwait(false);
+        await new JoinedFile(parts.Driver, file).GiveAsync(HookNames.Import, await _hooks.PrepareAsync(move, move.To, HookNames.Import, cancel), cancel);
     }
 
     private bool IsOfAnother(Job job, UserMove move)
@@ -197,9 +197,9 @@ internal sealed class UserBackups(AgentParts parts, BackupPrograms programs)
     /// <returns>The last line of the output, which holds the result.</returns>
     private async Task<string> ResticAsync(BackupOrder order, string folder, CancellationToken cancel)
     {
-        var (command, environment) = await programs.OfAsync(order, cancel).ConfigureAwait(false);
+        var (command, environment) = await programs.OfAsync(order, cancel);
         var program = new BoundedCommand(command, Login.Concat(environment).ToDictionary(StringComparer.Ordinal), folder) { Driver = parts.Driver, Timeout = Longest, MaxOutput = MostSaid };
-        var outcome = await program.RunAsync(cancel).ConfigureAwait(false);
+        var outcome = await program.RunAsync(cancel);
         var said = outcome.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).LastOrDefault() ?? "restic was killed";
         return outcome.ExitCode == 0 ? said : throw new WorkException(said);
     }

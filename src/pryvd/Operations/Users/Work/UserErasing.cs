@@ -120,7 +120,7 @@ internal sealed class UserErasing(AgentParts parts, BackupPrograms programs)
         parts.Standbys.Ask(instance, rounds: 2);
         for (var giveUp = Deadline.In(StandbyPatience); parts.Standbys.IsAsked(instance) && !giveUp.IsOver;)
         {
-            await Task.Delay(Pause, cancel).ConfigureAwait(false);
+            await Task.Delay(Pause, cancel);
         }
 
         return !parts.Standbys.IsAsked(instance);

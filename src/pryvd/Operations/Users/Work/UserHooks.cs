@@ -14,14 +14,14 @@ internal sealed class UserHooks(AgentParts parts)
     /// <exception cref="WorkException">The hook failed or is no longer needed, or the instance is not on this node.</exception>
     public async Task<string> RunAsync(UserMove move, InstanceId side, string hook, Func<bool> isWanted, CancellationToken cancel)
     {
-        using var turn = await parts.Turns.EnterAsync(side, move.User, cancel).ConfigureAwait(false);
-        return isWanted() ? await RunNowAsync(move, side, hook, cancel).ConfigureAwait(false) : throw new WorkException($"the hook {hook} is no longer needed");
+        using var turn = await parts.Turns.EnterAsync(side, move.User, cancel);
+        return isWanted() ? await RunNowAsync(move, side, hook, cancel) : throw new WorkException($"the hook {hook} is no longer needed");
     }
 
     /// <summary>Runs a hook for a caller that already holds the user's lock.</summary>
     public async Task<string> RunNowAsync(UserMove move, InstanceId side, string hook, CancellationToken cancel)
     {
-        var outcome = await _runner.RunAsync(Here(side), hook, Variables(move), readsOutput: hook == HookNames.Verify, cancel).ConfigureAwait(false);
+        var outcome = await _runner.RunAsync(Here(side), hook, Variables(move), readsOutput: hook == HookNames.Verify, cancel);
         return outcome.Problem is { } problem ? throw new WorkException(problem) : outcome.Output;
     }
 

@@ -22,12 +22,12 @@ internal sealed class UserImport(AgentParts parts, UserHooks hooks, UserMove mov
     public async Task<string> RunAsync(CancellationToken cancel)
     {
         using var life = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        var program = await hooks.PrepareAsync(move, move.To, HookNames.Import, life.Token).ConfigureAwait(false);
+        var program = await hooks.PrepareAsync(move, move.To, HookNames.Import, life.Token);
         Exception? broken = null;
         var said = new MemoryStream();
         try
         {
-            var end = await new JoinedProgram(program, parts.Driver).RunAsync(FeedAsync, (output, stop) => KeepAsync(output, said, stop), life.Token).ConfigureAwait(false);
+            var end = await new JoinedProgram(program, parts.Driver).RunAsync(FeedAsync, (output, stop) => KeepAsync(output, said, stop), life.Token);
             if (broken is null && end.ExitCode != 0)
             {
                 throw new WorkException($"hook import exited with code {end.ExitCode}: {end.LastWords}");
@@ -45,12 +45,12 @@ internal sealed class UserImport(AgentParts parts, UserHooks hooks, UserMove mov
         {
             try
             {
-                await ReadAsync(HookNames.Export, input, stop).ConfigureAwait(false);
+                await ReadAsync(HookNames.Export, input, stop);
             }
             catch (Exception failure) when (failure is RpcException or WorkException)
             {
                 broken = failure;
-                await life.CancelAsync().ConfigureAwait(false);
+                await life.CancelAsync();
             }
         }
     }
@@ -66,8 +66,8 @@ internal sealed class UserImport(AgentParts parts, UserHooks hooks, UserMove mov
 
         using var there = new MemoryStream();
         var asking = ReadAsync(HookNames.Verify, there, cancel);
-        var here = (await hooks.RunNowAsync(move, move.To, HookNames.Verify, cancel).ConfigureAwait(false)).Trim();
-        await asking.ConfigureAwait(false);
+        var here = (await hooks.RunNowAsync(move, move.To, HookNames.Verify, cancel)).Trim();
+        await asking;
         if (TextOf(there) is var other && other != here)
         {
             throw new WorkException($"the data differs: verify says '{Clip.To(other, MostMark)}' in {move.From} and '{Clip.To(here, MostMark)}' in {move.To}");
@@ -80,9 +80,9 @@ internal sealed class UserImport(AgentParts parts, UserHooks hooks, UserMove mov
     {
         var source = State.Running.Assignments.ServingOf(move.From) is { } held && State.Nodes.Find(held.Node) is { } found ? found : throw new WorkException($"{move.From} is no longer on any node");
         using var call = parts.Session.Channels.Streams(source.Id.Value, source.Address).Join(cancellationToken: cancel);
-        await call.RequestStream.WriteAsync(new StreamPiece { Opening = ask(hook) }, cancel).ConfigureAwait(false);
-        await call.RequestStream.CompleteAsync().ConfigureAwait(false);
-        var end = await StreamCopy.ReceiveAsync(call.ResponseStream, into, cancel).ConfigureAwait(false)
+        await call.RequestStream.WriteAsync(new StreamPiece { Opening = ask(hook) }, cancel);
+        await call.RequestStream.CompleteAsync();
+        var end = await StreamCopy.ReceiveAsync(call.ResponseStream, into, cancel)
             ?? throw new RpcException(new Status(StatusCode.Unavailable, $"the stream from {source.Name} was cut off"));
         if (end.ExitCode != 0)
         {
@@ -93,7 +93,7 @@ internal sealed class UserImport(AgentParts parts, UserHooks hooks, UserMove mov
     private static async Task KeepAsync(Stream output, MemoryStream into, CancellationToken cancel)
     {
         var buffer = new byte[4_096];
-        for (int read; (read = await output.ReadAsync(buffer, cancel).ConfigureAwait(false)) > 0;)
+        for (int read; (read = await output.ReadAsync(buffer, cancel)) > 0;)
         {
             into.Write(buffer, 0, (int)Math.Min(read, (MostMark * 4) + 1 - into.Length));
         }

@@ -40,12 +40,12 @@ internal sealed class UserReplicas(AgentParts parts, LocalStore local)
     {
         foreach (var replica in State.UserReplicas.Count == 0 ? [] : State.UserReplicas.All.Where(IsHere))
         {
-            await TryAsync(replica, () => FollowAsync(replica, cancel), cancel).ConfigureAwait(false);
+            await TryAsync(replica, () => FollowAsync(replica, cancel), cancel);
         }
 
         foreach (var replica in _begun.Values.Where(replica => !IsWanted(replica)).ToList())
         {
-            await TryAsync(replica, () => DeleteAsync(replica, cancel), cancel).ConfigureAwait(false);
+            await TryAsync(replica, () => DeleteAsync(replica, cancel), cancel);
         }
     }
 
@@ -62,7 +62,7 @@ internal sealed class UserReplicas(AgentParts parts, LocalStore local)
 
     private async Task FollowAsync(UserReplica replica, CancellationToken cancel)
     {
-        using var turn = await parts.Turns.EnterAsync(replica.Instance, replica.Name, cancel).ConfigureAwait(false);
+        using var turn = await parts.Turns.EnterAsync(replica.Instance, replica.Name, cancel);
         if (!IsWanted(replica) || IsMoving(replica) || parts.Session.Store.Users.At(replica.Component, replica.Key) is not { } user || user.Home == replica.To)
         {
             return;
@@ -81,19 +81,19 @@ internal sealed class UserReplicas(AgentParts parts, LocalStore local)
         var mark = _marks.GetValueOrDefault(replica.Id) is { Mark: { } known } last && last.Origin == origin ? known : "";
         var move = new UserMove(replica.Name, user.Instance, replica.Instance, mark, IsLast: false) { Part = replica.Part };
         var opening = new StreamOpening { What = UserMove.Replica, Replica = replica.Id, Since = mark };
-        _marks[replica.Id] = (origin, await new UserImport(parts, _hooks, move, _ => opening).RunAsync(cancel).ConfigureAwait(false));
+        _marks[replica.Id] = (origin, await new UserImport(parts, _hooks, move, _ => opening).RunAsync(cancel));
     }
 
     /// <summary>Deletes the replica's data, unless the instance has become the user's home.</summary>
     private async Task DeleteAsync(UserReplica replica, CancellationToken cancel)
     {
         // After a power failure, the local state may predate the user's move to this instance.
-        if (await parts.Session.ReadIndexAsync().WaitAsync(cancel).ConfigureAwait(false) is null)
+        if (await parts.Session.ReadIndexAsync().WaitAsync(cancel) is null)
         {
             return;
         }
 
-        using var turn = await parts.Turns.EnterAsync(replica.Instance, replica.Name, cancel).ConfigureAwait(false);
+        using var turn = await parts.Turns.EnterAsync(replica.Instance, replica.Name, cancel);
         if (IsWanted(replica) || IsMoving(replica))
         {
             return;
@@ -101,7 +101,7 @@ internal sealed class UserReplicas(AgentParts parts, LocalStore local)
 
         if (IsHere(replica) && parts.Session.Store.Users.At(replica.Component, replica.Key)?.Home != replica.To)
         {
-            await _hooks.RunNowAsync(new UserMove(replica.Name, replica.Instance, replica.Instance, "", IsLast: false), replica.Instance, HookNames.Delete, cancel).ConfigureAwait(false);
+            await _hooks.RunNowAsync(new UserMove(replica.Name, replica.Instance, replica.Instance, "", IsLast: false), replica.Instance, HookNames.Delete, cancel);
         }
 
         _begun.Remove(replica.Id);
@@ -115,7 +115,7 @@ internal sealed class UserReplicas(AgentParts parts, LocalStore local)
         var problem = "";
         try
         {
-            await work().ConfigureAwait(false);
+            await work();
         }
         catch (Exception failure) when (failure is WorkException or IOException or UnauthorizedAccessException or DriverException or OperationCanceledException or RpcException && !cancel.IsCancellationRequested)
         {

@@ -26,8 +26,8 @@ internal static class UserStreams
         {
             // The need to freeze is checked again under the user's lock, because a cancelled job has already thawed the user by
             // then.
-            await (move.IsLast ? hooks.RunAsync(move, move.From, HookNames.Freeze, () => IsLast(ask), cancel) : Task.CompletedTask).ConfigureAwait(false);
-            return await hooks.PrepareAsync(move, move.From, hook, cancel).ConfigureAwait(false);
+            await (move.IsLast ? hooks.RunAsync(move, move.From, HookNames.Freeze, () => IsLast(ask), cancel) : Task.CompletedTask);
+            return await hooks.PrepareAsync(move, move.From, hook, cancel);
         }
         catch (Exception failure) when (failure is WorkException or IOException)
         {

@@ -22,7 +22,7 @@ internal sealed class UserWork(AgentParts parts)
     {
         var words = ask.Work.Command.Split(' ');
         var side = InstanceId.TryParse(words[^1], out var instance) ? instance : throw new WorkException($"'{ask.Work.Command}' names no instance");
-        await _hooks.RunAsync(MoveOf(ask.Job), side, words[0], () => true, cancel).ConfigureAwait(false);
+        await _hooks.RunAsync(MoveOf(ask.Job), side, words[0], () => true, cancel);
         return "";
     }
 
@@ -32,20 +32,20 @@ internal sealed class UserWork(AgentParts parts)
     private async Task<string> CopyAsync(WorkAsk ask, CancellationToken cancel)
     {
         var move = MoveOf(ask.Job);
-        using var turn = await parts.Turns.EnterAsync(move.To, move.User, cancel).ConfigureAwait(false);
+        using var turn = await parts.Turns.EnterAsync(move.To, move.User, cancel);
         var import = new UserImport(parts, _hooks, move, hook => new StreamOpening { What = hook, Job = ask.Job.Id });
         for (var attempt = 1; ; attempt++)
         {
             try
             {
-                var mark = await import.RunAsync(cancel).ConfigureAwait(false);
-                await (move.IsLast ? import.CompareAsync(cancel) : Task.CompletedTask).ConfigureAwait(false);
+                var mark = await import.RunAsync(cancel);
+                await (move.IsLast ? import.CompareAsync(cancel) : Task.CompletedTask);
                 return mark;
             }
             catch (RpcException away) when (away.StatusCode == StatusCode.Unavailable && attempt < MostTries && !cancel.IsCancellationRequested)
             {
                 // The other daemon may be restarting. The import hook accepts the same data again.
-                await Task.Delay(Pause, cancel).ConfigureAwait(false);
+                await Task.Delay(Pause, cancel);
             }
         }
     }
